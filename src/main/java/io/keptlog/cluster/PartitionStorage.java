@@ -15,6 +15,7 @@ import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.PartitionSpec.LogOptions;
 import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.domain.RecoveryReport;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.ProducerStates;
 import java.nio.charset.StandardCharsets;
@@ -52,6 +53,7 @@ final class PartitionStorage {
     private final BookieMonitor bookieMonitor;
     private final SharedBytes pendingBytes;
     private final InstantSource clock;
+    private final ClusterReports reports;
     private final ReadMemory readMemory;
     private final AtomicLong offsetWrites = new AtomicLong();
 
@@ -70,6 +72,7 @@ final class PartitionStorage {
         this.bookieMonitor = bookieMonitor;
         this.pendingBytes = pendingBytes;
         this.clock = clock;
+        this.reports = new ClusterReports(metadata);
         this.readMemory = readMemory;
     }
 
@@ -209,6 +212,7 @@ final class PartitionStorage {
                 epoch,
                 tail,
                 producerStates(
+                        spec,
                         producers,
                         result(snapshot, deadline).orElse(null),
                         reader,
@@ -245,7 +249,8 @@ final class PartitionStorage {
     }
 
     /** The newest snapshot, and the frames after it. */
-    private static ProducerStates producerStates(
+    private ProducerStates producerStates(
+            PartitionSpec spec,
             ProducerSnapshots snapshots,
             ProducerSnapshots.@Nullable Snapshot snapshot,
             LedgerReader reader,
@@ -255,13 +260,39 @@ final class PartitionStorage {
         if (snapshot == null) {
             return new ProducerStates();
         }
+        // Messages are deleted only after a snapshot of their producers, so that one must have been lost.
+        boolean forgotten = snapshot.endOffset() < firstOffset;
+        if (forgotten) {
+            reports.add(forgottenProducers(spec, firstOffset, endOffset));
+        }
         var states = new ProducerStates(snapshot.producers());
         reader.replay(
                 Math.max(snapshot.endOffset(), firstOffset),
                 endOffset,
                 deadline,
                 frame -> snapshots.replay(frame, states));
+        if (forgotten) {
+            snapshots.restored(new ProducerSnapshots.Snapshot(endOffset, states.list()));
+        }
         return states;
+    }
+
+    private RecoveryReport forgottenProducers(PartitionSpec spec, long firstOffset, long endOffset) {
+        return new RecoveryReport(
+                clock.instant(),
+                spec.ref(),
+                spec.incarnation(),
+                RecoveryReport.Found.FORGOTTEN_PRODUCERS,
+                RecoveryReport.Action.REBUILT,
+                firstOffset,
+                endOffset,
+                -1,
+                -1,
+                false,
+                null,
+                "The snapshot of idempotent producers does not exist any more. Their state was restored from the remaining messages, from offset "
+                        + firstOffset
+                        + " on. A batch that was stored before that offset is stored again if it is sent again.");
     }
 
     /**

@@ -12,9 +12,11 @@ import io.keptlog.storage.frame.ProducerStates.ProducerState;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import org.apache.bookkeeper.client.api.LedgerEntries;
 import org.apache.bookkeeper.client.api.ReadHandle;
@@ -34,6 +36,10 @@ import org.slf4j.LoggerFactory;
 final class ProducerSnapshots {
     private static final Logger LOG = LoggerFactory.getLogger(ProducerSnapshots.class);
     private static final int WAIT_MILLIS = 10_000;
+    /** A ZooKeeper server that was cut off answers from memory for up to 10 s, and may not know a new ledger yet. */
+    private static final int LAG_MAX_MILLIS = 12_000;
+
+    private static final long CHECK_EVERY_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
     private static final long NO_LEDGER = -1;
 
     private final LedgerClient client;
@@ -80,17 +86,23 @@ final class ProducerSnapshots {
     /** The newest snapshot; null if no producer ever wrote. */
     @Nullable
     Snapshot read() {
-        Pointer pointer = Pointer.read(metadata, path);
-        if (pointer == null) {
-            return null;
+        var deadline = Deadline.inMillis(LAG_MAX_MILLIS);
+        while (true) {
+            Pointer pointer = Pointer.read(metadata, path);
+            if (pointer == null) {
+                return null;
+            }
+            List<ProducerState> producers = pointer.ledgerId() == NO_LEDGER ? List.of() : read(pointer.ledgerId());
+            if (producers != null) {
+                snapshotEnd = pointer.endOffset();
+                return new Snapshot(pointer.endOffset(), producers);
+            }
+            if (deadline.passed()) {
+                startAgain(pointer);
+            } else {
+                LockSupport.parkNanos(this, CHECK_EVERY_NANOS);
+            }
         }
-        List<ProducerState> producers = pointer.ledgerId() == NO_LEDGER ? List.of() : read(pointer.ledgerId());
-        if (producers == null) {
-            startAgain(pointer);
-            return read();
-        }
-        snapshotEnd = pointer.endOffset();
-        return new Snapshot(pointer.endOffset(), producers);
     }
 
     /** Replaces a snapshot whose ledger does not exist by one of the time before the first message. Does nothing if there is a newer one. */
@@ -99,7 +111,7 @@ final class ProducerSnapshots {
         if (metadata.replace(path, nothing, missing.version()).isPresent()) {
             LOG.warn(
                     "The snapshot of the producers at {} is missing, because ledger {} does not exist. Their state is taken from the partition's messages"
-                            + " instead; the retry of a message that has been deleted since would be stored again.",
+                            + " instead.",
                     path,
                     missing.ledgerId());
         }
@@ -163,6 +175,11 @@ final class ProducerSnapshots {
             ledgersSinceSnapshot.set(0);
             storeIfPossible(() -> store(new Snapshot(frame.endOffset(), states.list())));
         }
+    }
+
+    /** Stores what was found without a usable snapshot, so that the next owner does not have to look for it again. */
+    void restored(Snapshot found) {
+        storeIfPossible(() -> store(found));
     }
 
     /** Takes a new snapshot when enough was appended since the last one. A failure is not reported, because the next call tries again. */

@@ -6,6 +6,7 @@ import static io.keptlog.cluster.LedgerFixture.readAll;
 import static io.keptlog.storage.TestLogs.refused;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.tuple;
 
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
 import io.keptlog.domain.Deadline;
@@ -17,6 +18,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.PartitionLog.Appended;
@@ -362,6 +364,11 @@ class LedgerLogTest {
             assertThat(log.append(sent(3, 1), soon()).duplicate()).isTrue();
             assertThat(log.append(sent(4, 1), soon()).baseOffset()).isEqualTo(4);
         }
+        broker.reopen(spec, POLICY).close();
+        assertThat(new ClusterReports(broker.metadata).list())
+                .filteredOn(report -> report.incarnation() == spec.incarnation())
+                .extracting(RecoveryReport::found, RecoveryReport::fromOffset)
+                .containsExactly(tuple(RecoveryReport.Found.FORGOTTEN_PRODUCERS, 3L));
     }
 
     private static void deleteAfterSnapshot(LedgerLog log) {
