@@ -134,7 +134,10 @@ class PollHandler {
 
     /** The first form that the client accepts, JSON if it does not say. */
     private static MediaType form(@Nullable String accept) throws HttpMediaTypeNotAcceptableException {
-        if (accept == null || accept.isBlank()) {
+        if (accept == null
+                || accept.isBlank()
+                || accept.equals(MediaType.APPLICATION_JSON_VALUE)
+                || accept.equals(MediaType.ALL_VALUE)) {
             return MediaType.APPLICATION_JSON;
         }
         try {

@@ -109,6 +109,8 @@ final class ColdReads implements AutoCloseable {
         private final Mapping mapping;
         private final long end;
         private long loadedTo;
+        /** Grows as the reader goes on, because the check costs time for each page, and many reads are short. */
+        private long checkBytes = 2 * PAGE_BYTES;
 
         private Pages(Mapping mapping, long end) {
             this.mapping = mapping;
@@ -126,6 +128,12 @@ final class ColdReads implements AutoCloseable {
             }
             long from = Math.max(position, loadedTo);
             long needed = Math.min(end, position + length);
+            long checked = Math.min(end, Math.max(needed, from + checkBytes));
+            checkBytes = Math.min(4 * checkBytes, Limits.COLD_READ_BYTES);
+            if (files.isInMemory(mapping.memory().asSlice(from, checked - from))) {
+                loadedTo = checked;
+                return;
+            }
             long to = Math.min(end, Math.max(needed, from + Limits.COLD_READ_BYTES));
             try {
                 load(from, to);

@@ -42,6 +42,7 @@ record LogContext(
         MappingBudget mappings,
         ColdReads coldReads,
         Semaphore longReads,
+        LogReader.VerifiedFrames verifiedFrames,
         FrameBuffers buffers)
         implements AutoCloseable {
     static LogContext of(StoreEnvironment environment, LogSettings settings) {
@@ -58,6 +59,7 @@ record LogContext(
                 new MappingBudget(settings.mappedSegmentsMax()),
                 new ColdReads(environment.files(), environment.threads()),
                 new Semaphore(Runtime.getRuntime().availableProcessors()),
+                new LogReader.VerifiedFrames(),
                 new FrameBuffers());
     }
 

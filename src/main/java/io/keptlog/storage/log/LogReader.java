@@ -16,15 +16,18 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicReferenceArray;
+import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
  * One read of a log: starts at the nearest frame that the index knows, checks each frame, and collects records until a limit is reached.
  * Used once, by one thread; takes no lock that an append takes.
  * <p>The checksum of a frame is verified each time it is read, because the page cache may have read the frame again from a disk that has
- * damaged it since.
+ * damaged it since. A read of a part of a large frame verifies only that part, see {@link Blocks}.
  * <p>The collected records point into mapped files, which stay mapped until {@link #unpin}. Lengths and positions in bytes.
  */
 final class LogReader {
@@ -32,6 +35,7 @@ final class LogReader {
 
     private final ColdReads coldReads;
     private final Semaphore longReads;
+    private final VerifiedFrames verifiedFrames;
     private final long incarnation;
     private final List<LogSegment> segments;
     private final Tail bound;
@@ -51,6 +55,7 @@ final class LogReader {
     LogReader(SegmentedLog log, List<LogSegment> segments, Tail bound, int maxMessages, long maxBytes) {
         this.coldReads = log.context().coldReads();
         this.longReads = log.context().longReads();
+        this.verifiedFrames = log.context().verifiedFrames();
         this.incarnation = log.spec().incarnation();
         this.segments = segments;
         this.bound = bound;
@@ -159,8 +164,7 @@ final class LogReader {
                 expected = header.baseOffset();
             }
             if (header.endOffset() > expected) {
-                pages.require(position, header.frameLength());
-                take(memory, position, header);
+                take(memory, position, header, pages);
             }
             position += header.frameLength();
         }
@@ -178,31 +182,56 @@ final class LogReader {
         return header;
     }
 
-    private void take(MemorySegment memory, long position, FrameHeader header) throws DamagedException {
-        if (!isIntact(memory, position, header)) {
+    private void take(MemorySegment memory, long position, FrameHeader header, ColdReads.Pages pages)
+            throws DamagedException, IOException {
+        long bodyPosition = position + HEADER_BYTES;
+        MemorySegment body = memory.asSlice(bodyPosition, header.bodyLength());
+        int skip = (int) (expected - header.baseOffset());
+        int wanted = Math.min(header.count() - skip, maxMessages - count);
+        boolean smallPart = header.bodyLength() >= Blocks.FRAME_MIN_BYTES && wanted <= header.count() / 2;
+        Blocks blocks = smallPart ? verifiedFrames.find(header) : null;
+        if (blocks != null) {
+            int first = skip / blocks.recordsEach;
+            int last = (skip + wanted - 1) / blocks.recordsEach;
+            pages.require(bodyPosition + blocks.starts[first], blocks.starts[last + 1] - blocks.starts[first]);
+            for (int block = first; block <= last; block++) {
+                verify(blocks.bytes(body, block), blocks.checksums[block], header);
+            }
+            takePart(body, header, skip, first * blocks.recordsEach, blocks.starts[first]);
+            return;
+        }
+        pages.require(bodyPosition, header.bodyLength());
+        verify(body, header.bodyCrc(), header);
+        if (wanted == header.count() && bytes + header.bodyLength() <= maxBytes) {
+            add(body, header, 0, header.count());
+            return;
+        }
+        takePart(body, header, skip, 0, 0);
+        if (smallPart) {
+            verifiedFrames.add(blocks(body, header));
+        }
+    }
+
+    private void verify(MemorySegment stored, int expectedChecksum, FrameHeader header) throws DamagedException {
+        if (checksum(stored) != expectedChecksum) {
             throw new DamagedException(
                     Math.max(expected, header.baseOffset()),
                     header.endOffset(),
                     "the checksum of a frame is wrong",
                     null);
         }
-        MemorySegment body = memory.asSlice(position + HEADER_BYTES, header.bodyLength());
-        int skip = (int) (expected - header.baseOffset());
-        if (skip == 0 && header.count() <= maxMessages - count && bytes + header.bodyLength() <= maxBytes) {
-            add(body, header, 0, header.count());
-            return;
-        }
-        takePart(body, header, skip);
     }
 
     /** Long reads take turns, so that some carriers of virtual threads stay free for everybody else. */
-    private boolean isIntact(MemorySegment memory, long position, FrameHeader header) {
-        checkedBytes += header.bodyLength();
+    private int checksum(MemorySegment stored) {
+        checkedBytes += stored.byteSize();
         boolean hasTurn = checkedBytes > Limits.READ_SHORT_BYTES
                 && Deadline.inMillis(Limits.READ_TURN_MAX_MILLIS).tryAcquire(longReads);
         try {
-            readPages(memory, position + HEADER_BYTES, header.bodyLength());
-            return FrameHeader.bodyCrc(memory, position, header.bodyLength()) == header.bodyCrc();
+            readPages(stored);
+            var crc = new CRC32C();
+            crc.update(stored.asByteBuffer());
+            return (int) crc.getValue();
         } finally {
             if (hasTurn) {
                 longReads.release();
@@ -210,13 +239,28 @@ final class LogReader {
         }
     }
 
+    /** Divides a body that was just verified. */
+    private Blocks blocks(MemorySegment body, FrameHeader header) throws DamagedException {
+        int recordsEach =
+                Math.ceilDiv(header.count(), Math.min(Blocks.COUNT_MAX, header.bodyLength() / Blocks.MIN_BYTES));
+        int blockCount = Math.ceilDiv(header.count(), recordsEach);
+        var blocks = new Blocks(header, recordsEach, new int[blockCount + 1], new int[blockCount]);
+        int at = 0;
+        for (int record = 0; record < header.count(); record++) {
+            at += (int) recordLength(body, at, header);
+            blocks.starts[record / recordsEach + 1] = at;
+        }
+        Arrays.setAll(blocks.checksums, block -> checksum(blocks.bytes(body, block)));
+        return blocks;
+    }
+
     /**
      * Reads a byte of each page of the body. If the disk cannot read the page, the JVM turns the signal into an InternalError here, while it
      * would kill the process inside the checksum's machine code.
      */
-    private static void readPages(MemorySegment bytes, long at, long length) {
-        int sum = bytes.get(ValueLayout.JAVA_BYTE, at + length - 1);
-        for (long i = at; i < at + length; i += SMALLEST_PAGE_BYTES) {
+    private static void readPages(MemorySegment bytes) {
+        int sum = bytes.get(ValueLayout.JAVA_BYTE, bytes.byteSize() - 1);
+        for (long i = 0; i < bytes.byteSize(); i += SMALLEST_PAGE_BYTES) {
             sum += bytes.get(ValueLayout.JAVA_BYTE, i);
         }
         if (sum == Integer.MIN_VALUE) {
@@ -225,9 +269,11 @@ final class LogReader {
         }
     }
 
-    private void takePart(MemorySegment body, FrameHeader header, int skip) throws DamagedException {
-        long at = 0;
-        for (int i = 0; i < skip; i++) {
+    /** @param known a record at or before {@code skip}, which begins at {@code knownAt} */
+    private void takePart(MemorySegment body, FrameHeader header, int skip, int known, long knownAt)
+            throws DamagedException {
+        long at = knownAt;
+        for (int i = known; i < skip; i++) {
             at += recordLength(body, at, header);
         }
         long from = at;
@@ -313,6 +359,40 @@ final class LogReader {
             return endOffset(segment);
         } finally {
             mapping.release();
+        }
+    }
+
+    /**
+     * A large frame, divided into blocks of records, with checksums that were computed when the whole frame was found intact. Without them,
+     * reading a batch of 1,000 messages one by one would verify it 1,000 times.
+     *
+     * @param starts where each block begins in the body, and where the last one ends
+     */
+    private record Blocks(FrameHeader header, int recordsEach, int[] starts, int[] checksums) {
+        static final int FRAME_MIN_BYTES = 16 << 10;
+        static final int MIN_BYTES = 2 << 10;
+        static final int COUNT_MAX = 128;
+
+        MemorySegment bytes(MemorySegment body, int block) {
+            return body.asSlice(starts[block], starts[block + 1] - starts[block]);
+        }
+    }
+
+    /** The blocks of recently read frames of all logs, about 1 MiB at most. A frame replaces the one in its slot. Thread-safe. */
+    static final class VerifiedFrames {
+        private final AtomicReferenceArray<Blocks> slots = new AtomicReferenceArray<>(1024);
+
+        private @Nullable Blocks find(FrameHeader header) {
+            Blocks found = slots.get(slot(header));
+            return found != null && found.header.equals(header) ? found : null;
+        }
+
+        private void add(Blocks blocks) {
+            slots.set(slot(blocks.header), blocks);
+        }
+
+        private int slot(FrameHeader header) {
+            return Math.floorMod(header.bodyCrc(), slots.length());
         }
     }
 }

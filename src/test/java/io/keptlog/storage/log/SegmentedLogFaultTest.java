@@ -22,6 +22,7 @@ import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.TestBatches;
+import io.keptlog.storage.TestLogs;
 import io.keptlog.storage.file.FaultyFiles;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
@@ -30,6 +31,7 @@ import io.keptlog.storage.file.InterceptedFiles.Event;
 import io.keptlog.storage.log.LogManager.LogSettings;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -417,5 +419,29 @@ class SegmentedLogFaultTest {
             assertThat(slice.count()).isEqualTo(1);
         }
         assertThat(fixture.store().faults()).hasSize(1);
+    }
+
+    @Test
+    void partsOfALargeBatchAreVerifiedAtEachReadWithoutVerifyingTheRestAgain() throws Exception {
+        PartitionLog log = fixture.create(REPLICATED);
+        log.append(TestBatches.batch(1003, 256), TestLogs.soon());
+        var all = TestLogs.readAll(log);
+        for (int from = 0; from < all.size(); from++) {
+            int count = 1 + from % 23;
+            try (Slice slice = log.read(from, count, 1 << 20, Visibility.TOPIC)) {
+                assertThat(TestBatches.messages(slice))
+                        .isEqualTo(all.subList(from, Math.min(from + count, all.size())));
+            }
+        }
+
+        try (var opened = FileLayer.system().open(fixture.segment(log, 0), FileLayer.Mode.READ_WRITE)) {
+            opened.write(MemorySegment.ofArray(new byte[] {1}), 4096 + 96 + 500 * (44 + 256) + 100);
+        }
+
+        try (Slice slice = log.read(7, 1, 1 << 20, Visibility.TOPIC)) {
+            assertThat(TestBatches.messages(slice)).containsExactly(all.get(7));
+        }
+        TestLogs.refused(ErrorCode.PARTITION_DAMAGED, () -> log.read(500, 1, 1 << 20, Visibility.TOPIC));
+        TestLogs.refused(ErrorCode.PARTITION_DAMAGED, () -> log.read(480, 21, 1 << 20, Visibility.TOPIC));
     }
 }
