@@ -50,6 +50,8 @@
     <keptlog.jvm>--enable-native-access=ALL-UNNAMED</keptlog.jvm>
     <!-- The simulated histories run the store's threads themselves. -->
     <keptlog.test.jvm>--add-opens java.base/java.lang=ALL-UNNAMED -Djdk.trackAllThreads=false</keptlog.test.jvm>
+    <!-- System tests leave the processors to their servers. Measurements need a fast load generator instead. -->
+    <keptlog.system.jvm>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=256m</keptlog.system.jvm>
     <!-- Set by the agent goal of the build; empty when a single test is run from an IDE. -->
     <argLine/>
   </properties>
@@ -120,8 +122,8 @@
       <artifactId>spring-boot-starter-security</artifactId>
     </dependency>
     <dependency>
-      <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-starter-oauth2-resource-server</artifactId>
+      <groupId>org.springframework.security</groupId>
+      <artifactId>spring-security-oauth2-jose</artifactId>
     </dependency>
     <dependency>
       <groupId>io.micrometer</groupId>
@@ -519,7 +521,9 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
-          <argLine>@{argLine} ${keptlog.jvm} ${keptlog.test.jvm}</argLine>
+          <!-- Tests are too short for the second compiler to pay off, and many of them mostly wait. -->
+          <argLine>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=256m -XX:+UseSerialGC @{argLine} ${keptlog.jvm} ${keptlog.test.jvm}</argLine>
+          <forkCount>2</forkCount>
           <groups>${included.tags}</groups>
           <excludedGroups>${excluded.tags}</excludedGroups>
           <trimStackTrace>false</trimStackTrace>
@@ -529,7 +533,7 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-failsafe-plugin</artifactId>
         <configuration>
-          <argLine>@{argLine} ${keptlog.jvm}</argLine>
+          <argLine>${keptlog.system.jvm} @{argLine} ${keptlog.jvm}</argLine>
           <groups>${included.tags}</groups>
           <excludedGroups>${excluded.tags}</excludedGroups>
           <trimStackTrace>false</trimStackTrace>
@@ -566,6 +570,30 @@
             <goals>
               <goal>build-info</goal>
             </goals>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>exec-maven-plugin</artifactId>
+        <version>3.6.2</version>
+        <executions>
+          <execution>
+            <id>bean-definitions</id>
+            <phase>prepare-package</phase>
+            <goals>
+              <goal>exec</goal>
+            </goals>
+            <configuration>
+              <executable>java</executable>
+              <arguments>
+                <argument>-XX:TieredStopAtLevel=1</argument>
+                <argument>-XX:+UseSerialGC</argument>
+                <argument>-classpath</argument>
+                <classpath/>
+                <argument>src/packaging/BeanDefinitions.java</argument>
+              </arguments>
+            </configuration>
           </execution>
         </executions>
       </plugin>
@@ -640,26 +668,6 @@
       </build>
     </profile>
     <profile>
-      <!-- Generates the bean definitions of a single node during the build, so that it starts faster. Maven itself must run on Java 25:
-           mvn -Paot package, then java -Dspring.aot.enabled=true -jar target/keptlog.jar -->
-      <id>aot</id>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>org.springframework.boot</groupId>
-            <artifactId>spring-boot-maven-plugin</artifactId>
-            <executions>
-              <execution>
-                <goals>
-                  <goal>process-aot</goal>
-                </goals>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
-    <profile>
       <!-- Packages that need no Java on the machine: a tar.gz, and a Debian package where dpkg-deb is installed. mvn -Pdist -DskipTests package -->
       <id>dist</id>
       <build>
@@ -667,7 +675,6 @@
           <plugin>
             <groupId>org.codehaus.mojo</groupId>
             <artifactId>exec-maven-plugin</artifactId>
-            <version>3.6.2</version>
             <executions>
               <execution>
                 <id>clean</id>
@@ -717,6 +724,7 @@
       <properties>
         <included.tags>bench</included.tags>
         <excluded.tags>never</excluded.tags>
+        <keptlog.system.jvm/>
       </properties>
     </profile>
     <profile>
@@ -724,6 +732,7 @@
       <properties>
         <included.tags>scale</included.tags>
         <excluded.tags>never</excluded.tags>
+        <keptlog.system.jvm/>
       </properties>
     </profile>
   </profiles>

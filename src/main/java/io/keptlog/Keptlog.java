@@ -2,6 +2,7 @@
 package io.keptlog;
 
 import io.keptlog.cli.Commands;
+import io.keptlog.config.AheadOfTime;
 import io.keptlog.config.ClusterConfiguration;
 import io.keptlog.config.FileStoreConfiguration;
 import io.keptlog.config.ServerConfiguration;
@@ -12,7 +13,6 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
-import org.springframework.aot.AotDetector;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.boot.context.event.ApplicationEnvironmentPreparedEvent;
@@ -20,10 +20,10 @@ import org.springframework.boot.security.autoconfigure.UserDetailsServiceAutoCon
 import org.springframework.context.annotation.Import;
 import org.springframework.context.event.ContextRefreshedEvent;
 import org.springframework.context.event.GenericApplicationListener;
-import org.springframework.core.SpringProperties;
 
 /** The server's entry point. */
 @SpringBootApplication(
+        proxyBeanMethods = false,
         scanBasePackages = {"io.keptlog.access", "io.keptlog.http"},
         exclude = UserDetailsServiceAutoConfiguration.class)
 @Import(ServerConfiguration.class)
@@ -90,6 +90,7 @@ public class Keptlog {
     /** The server with its startup checks and its store, not yet running. */
     public static SpringApplication application() {
         var application = new SpringApplication(Keptlog.class);
+        application.setMainApplicationClass(Keptlog.class);
         application.addListeners(
                 new StartupChecks(),
                 GenericApplicationListener.forEventType(
@@ -102,10 +103,9 @@ public class Keptlog {
      * processes a single node, so a cluster starts without its result.
      */
     private static void chooseStore(ApplicationEnvironmentPreparedEvent event) {
+        AheadOfTime.decide(event.getEnvironment());
         boolean cluster = event.getEnvironment().containsProperty(ClusterConfiguration.METADATA_URI);
-        if (cluster) {
-            SpringProperties.setProperty(AotDetector.AOT_ENABLED, "false");
-        }
+
         event.getSpringApplication()
                 .addPrimarySources(List.of(cluster ? ClusterConfiguration.class : FileStoreConfiguration.class));
     }

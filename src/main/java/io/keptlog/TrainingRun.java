@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog;
 
+import io.keptlog.access.RootUser;
+import io.keptlog.cli.Commands;
 import io.keptlog.cluster.dev.LocalBookie;
 import io.keptlog.cluster.dev.LocalZooKeeper;
 import java.io.IOException;
@@ -19,8 +21,10 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.ThreadLocalRandom;
 import org.slf4j.LoggerFactory;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.http.HttpHeaders;
 import org.springframework.util.FileSystemUtils;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -28,32 +32,41 @@ import tools.jackson.databind.json.JsonMapper;
  * Writes to a server and to a small cluster and reads from them, so that the JVM that runs this can store what it has learned in an ahead-of-time cache: the classes,
  * and which methods are used most. A server that starts with this cache is fast from its first request.
  *
- * <pre>java -XX:AOTCacheOutput=keptlog.aot -cp keptlog.jar io.keptlog.TrainingRun</pre>
+ * <pre>java -XX:AOTCacheOutput=keptlog.aot -cp keptlog.jar io.keptlog.TrainingRun [SECONDS [single]]</pre>
+ *
+ * <p>Each load lasts for SECONDS, 10 by default. With {@code single}, there is no cluster.
  */
 final class TrainingRun {
     private static final String HOST = "127.0.0.1";
-    private static final String PASSWORD = "training-password";
+    private static final String PASSWORD = RootUser.randomPassword();
+    private static final String BASIC = "Basic " + HttpHeaders.encodeBasicAuth("root", PASSWORD, null);
     private static final List<String> TOPICS = List.of("replicated", "persisted");
     private static final int PARTITIONS = 12;
     private static final int CLIENTS = 2 * PARTITIONS;
     private static final String PAYLOAD = Base64.getEncoder().encodeToString(new byte[1_000]);
 
     private final Path directory;
+    private final Duration length;
     private final HttpClient http =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
     private String token = "";
 
-    private TrainingRun(Path directory) {
+    private TrainingRun(Path directory, Duration length) {
+        this.length = length;
         this.directory = directory;
     }
 
-    static void main() throws Exception {
+    static void main(String[] arguments) throws Exception {
         Keptlog.prepareVirtualThreads();
         Path directory = Files.createTempDirectory("keptlog-training-");
         try {
-            var run = new TrainingRun(directory);
+            var run = new TrainingRun(
+                    directory, Duration.ofSeconds(arguments.length > 0 ? Long.parseLong(arguments[0]) : 10));
+            var unused = Commands.run("--version");
             run.singleNode();
-            run.cluster();
+            if (!List.of(arguments).contains("single")) {
+                run.cluster();
+            }
         } catch (Exception e) {
             // Threads of the cluster may still run.
             LoggerFactory.getLogger(TrainingRun.class).error("The training has failed.", e);
@@ -66,7 +79,7 @@ final class TrainingRun {
     private void singleNode() throws Exception {
         try (var server = start("single")) {
             createTopics(server);
-            use(Duration.ofSeconds(10), server);
+            use(length, server);
         }
     }
 
@@ -83,10 +96,10 @@ final class TrainingRun {
                     createTopics(staying);
                     for (int round = 0; round < 2; round++) {
                         try (var leaving = start("leaving", metadata)) {
-                            use(Duration.ofSeconds(10), staying, leaving);
+                            use(length, staying, leaving);
                         }
                     }
-                    use(Duration.ofSeconds(2), staying);
+                    use(length.dividedBy(5), staying);
                 }
             }
         }
@@ -106,7 +119,8 @@ final class TrainingRun {
         String login =
                 send(server, "POST", "/users/login", "{\"username\":\"root\",\"password\":\"" + PASSWORD + "\"}");
         token = JsonMapper.shared().readTree(login).at("/access_token/token").asString();
-        String unused = send(server, "POST", "/streams", "{\"name\":\"training\"}");
+        String unused = send(server, "GET", "/actuator/health/readiness", "");
+        unused = send(server, "POST", "/streams", "{\"name\":\"training\"}");
         for (String durability : TOPICS) {
             unused = send(
                     server,
@@ -167,7 +181,7 @@ final class TrainingRun {
                 .method(method, body.isEmpty() ? BodyPublishers.noBody() : BodyPublishers.ofString(body))
                 .header("Content-Type", "application/json");
         if (!token.isEmpty()) {
-            request.header("Authorization", "Bearer " + token);
+            request.header("Authorization", ThreadLocalRandom.current().nextBoolean() ? "Bearer " + token : BASIC);
         }
         HttpResponse<String> answer = http.send(request.build(), BodyHandlers.ofString());
         // A partition that moves to another broker asks for patience.

@@ -32,6 +32,8 @@ class ArchitectureTest {
     static void read() {
         product = new ClassFileImporter()
                 .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
+                // The bean definitions that an earlier build has generated.
+                .withImportOption(location -> !location.contains("__"))
                 .importPackages("io.keptlog");
     }
 

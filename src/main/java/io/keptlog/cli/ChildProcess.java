@@ -3,6 +3,7 @@ package io.keptlog.cli;
 
 import java.io.File;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.net.HttpURLConnection;
 import java.net.URI;
 import java.net.URL;
@@ -53,11 +54,16 @@ final class ChildProcess implements AutoCloseable {
         this.logStart = Files.exists(log) ? (int) Files.size(log) : 0;
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        command.add("--enable-native-access=ALL-UNNAMED");
+        ManagementFactory.getRuntimeMXBean().getInputArguments().stream()
+                .filter(option -> option.startsWith("-XX:AOTCache="))
+                .forEach(command::add);
         command.addAll(jvmOptions);
         String classPath = System.getProperty("java.class.path", "");
         boolean isJar = classPath.endsWith(".jar") && !classPath.contains(File.pathSeparator);
-        command.addAll(isJar ? List.of("-jar", classPath) : List.of("-cp", classPath, "io.keptlog.Keptlog"));
+        command.addAll(
+                isJar
+                        ? List.of("-jar", classPath)
+                        : List.of("--enable-native-access=ALL-UNNAMED", "-cp", classPath, "io.keptlog.Keptlog"));
         command.addAll(arguments);
         var builder = new ProcessBuilder(command)
                 .redirectErrorStream(true)

@@ -122,7 +122,7 @@ final class DevClusterCommand implements Callable<Integer> {
             ChildProcess broker = start(name, List.of("-Xmx" + brokerHeapMegabytes + "m"), arguments, environment);
             // One after the other, because the first one creates the first user.
             String address = "http://127.0.0.1:" + at;
-            broker.awaitOk(address + "/ping");
+            broker.awaitOk(address + "/actuator/health/liveness");
             out.println(name + "      pid " + broker.pid() + "  " + address);
             addresses.add(address);
         }

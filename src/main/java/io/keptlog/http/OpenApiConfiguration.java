@@ -24,9 +24,14 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.springdoc.core.customizers.GlobalOpenApiCustomizer;
+import org.springdoc.webmvc.api.OpenApiWebMvcResource;
+import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Lazy;
 import org.springframework.core.io.ClassPathResource;
 
 /**
@@ -76,7 +81,29 @@ class OpenApiConfiguration {
             "storeConsumerOffset",
             "deleteConsumerOffset");
 
+    /** Few users ask for the document, so its beans are created for the first one and not at the start. Some of them only work by being created. */
     @Bean
+    static BeanFactoryPostProcessor documentAtFirstUse() {
+        return beans -> {
+            List<BeanDefinition> endpoint = Stream.of(
+                            beans.getBeanNamesForType(OpenApiWebMvcResource.class, true, false))
+                    .map(beans::getBeanDefinition)
+                    .toList();
+            String[] parts = Stream.of(beans.getBeanDefinitionNames())
+                    .filter(name -> String.valueOf(beans.getBeanDefinition(name).getFactoryBeanName())
+                            .matches("org\\.springdoc\\.(webmvc\\.)?core\\..*"))
+                    .filter(name -> !endpoint.contains(beans.getBeanDefinition(name)))
+                    .toArray(String[]::new);
+            Stream.of(parts).forEach(name -> beans.getBeanDefinition(name).setLazyInit(true));
+            for (BeanDefinition one : endpoint) {
+                one.setLazyInit(true);
+                one.setDependsOn(parts);
+            }
+        };
+    }
+
+    @Bean
+    @Lazy
     OpenAPI openApi() throws IOException {
         OpenAPI api = Yaml31.mapper()
                 .readValue(new ClassPathResource("openapi-base.yaml").getContentAsByteArray(), OpenAPI.class);

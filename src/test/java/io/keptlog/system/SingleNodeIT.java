@@ -27,9 +27,11 @@ class SingleNodeIT {
     void aServerWithoutAClusterLoadsNoneOfItsClasses() throws Exception {
         Path classes = directory.resolve("classes");
         try (ServerProcess server =
-                ServerProcess.start(directory.resolve("data"), "-Xlog:class+load:file=" + classes)) {
+                ServerProcess.startForMeasuring(directory.resolve("data"), "-Xlog:class+load:file=" + classes)) {
             Client client = server.client();
             client.createStream("stream");
+            assertThat(server.log()).contains("Starting AOT-processed");
+            assertThat(client.get("/v3/api-docs").expect(200).text()).contains("sendMessages", "partitions_count");
             client.get("/cluster/metadata").expect(200);
             client.get("/bookies").expect(412);
             client.get("/admin/v2/namespaces/public/stream/persistence").expect(412);
@@ -42,5 +44,12 @@ class SingleNodeIT {
         assertThat(loaded)
                 .contains("io.keptlog.Keptlog", "io.keptlog.storage.log.LogManager")
                 .noneMatch(name -> name.matches(OF_A_CLUSTER));
+    }
+
+    @Test
+    void aSettingThatChangesBeansTakesEffectAlthoughTheBuildHasGeneratedThem() {
+        try (ServerProcess server = ServerProcess.start(directory, "--springdoc.api-docs.enabled=false")) {
+            server.client().get("/v3/api-docs").expect(404);
+        }
     }
 }
