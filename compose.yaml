@@ -112,7 +112,7 @@ services:
       - ALL
     security_opt:
       - no-new-privileges:true
-    stop_grace_period: 10s
+    stop_grace_period: 30s
     restart: unless-stopped
   broker-2:
     <<: *broker

@@ -2,8 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Follows the runbooks of docs/cluster.md, with the configurations as they are written there, while messages are written all the time.
 
-    mvn -DskipTests package && bench/compose.sh distribution && bench/runbooks.py
+    mvn -DskipTests package && bench/compose.sh distribution && bench/runbooks.py [OLDER.jar]
 
+With an older jar, the cluster begins with that one, and the restart of its brokers is an upgrade.
 Each machine is a network namespace on this one, so it needs root, and about 6 GB of memory. It takes about ten minutes. At the end, every acknowledged
 message must be there. Data and logs are in target/runbooks. JAVA_HOME must be a JDK 25.
 """
@@ -14,6 +15,7 @@ import re
 import shutil
 import signal
 import subprocess
+import sys
 import threading
 import time
 import urllib.error
@@ -82,9 +84,9 @@ class Machine:
             self.process.wait(60)
 
 
-def call(path, body=None, broker=None, kind="application/json", headers=()):
+def call(path, body=None, broker=None, kind="application/json", headers=(), method=None):
     at = broker or next(b for b in brokers if b.process and b.process.poll() is None)
-    request = urllib.request.Request(f"http://{at.ip}:3000{path}", body, {"Authorization": LOGIN, "Content-Type": kind, **dict(headers)})
+    request = urllib.request.Request(f"http://{at.ip}:3000{path}", body, {"Authorization": LOGIN, "Content-Type": kind, **dict(headers)}, method=method)
     with urllib.request.urlopen(request, timeout=20) as reply:
         text = reply.read()
         return json.loads(text) if reply.headers.get_content_type() == "application/json" and text else text
@@ -134,11 +136,11 @@ def shell(machine, *command):
     subprocess.run(**machine.command(BOOKKEEPER, "shell", *command, **environment), check=True, capture_output=True, timeout=300)
 
 
-def start_broker(machine):
+def start_broker(machine, jar=ROOT / "target/keptlog.jar"):
     block = re.search(r"```sh\n(\s+export KEPTLOG_ROOT_USERNAME=root .*?)```", (ROOT / "docs/cluster.md").read_text(), re.S)[1]
     settings = dict(re.findall(r"(KEPTLOG_\w+)=(\S+)", block.replace("broker-1", machine.name)))
     settings["KEPTLOG_ROOT_PASSWORD"] = "runbook-pass-1"
-    machine.start(JAVA, "-Xmx400m", "-jar", f"{ROOT}/target/keptlog.jar", "--server.address=0.0.0.0", **settings)
+    machine.start(JAVA, "-Xmx400m", "-XX:TieredStopAtLevel=1", "-jar", os.path.abspath(jar), "--server.address=0.0.0.0", **settings)
 
 
 def ready(broker):
@@ -193,6 +195,31 @@ def stored():
     return found
 
 
+def write_everywhere(producer):
+    """A message of an idempotent producer and a consumer offset in each partition."""
+    for partition in range(PARTITIONS):
+        headers = {"Keptlog-Partition": partition, "Keptlog-Producer-Id": producer, "Keptlog-Producer-Epoch": 1, "Keptlog-Producer-Sequence": 0}
+        until("a message is stored", lambda: call(TOPIC + "/messages", b"0", None, "application/octet-stream", headers))
+        offset = json.dumps({"consumer_id": producer, "partition_id": partition, "offset": 0}).encode()
+        until("an offset is stored", lambda: call(TOPIC + "/consumer-offsets", offset, method="PUT") is not None)
+
+
+def has_offset(consumer, partition):
+    try:
+        return bool(call(f"{TOPIC}/consumer-offsets?consumer_id={consumer}&partition_id={partition}"))
+    except urllib.error.HTTPError as e:
+        if e.code != 404:
+            raise
+        return False
+
+
+def collect_garbage(bookie):
+    """What a bookie does by itself every ten minutes."""
+    url = f"http://{bookie.ip}:8080/api/v1/bookie/gc"
+    urllib.request.urlopen(urllib.request.Request(url, b"", method="PUT"), timeout=20).close()
+    until("the garbage is collected", lambda: b"false" in urllib.request.urlopen(url, timeout=20).read())
+
+
 def runbook(title):
     def register(steps):
         begin = time.monotonic()
@@ -213,10 +240,10 @@ def deploy():
         start_bookie(machine)
     recovery.start(BOOKKEEPER, "autorecovery", BOOKIE_CONF=bookie_conf(recovery), JAVA_HOME=str(Path(JAVA).parent.parent))
     for machine in brokers:
-        start_broker(machine)
+        start_broker(machine, *sys.argv[1:])
     until("all brokers are ready", lambda: all(ready(b) for b in brokers))
     until("all bookies are up and synced", lambda: all(bookie_is_well(b) for b in bookies[:4]))
-    assert len(call("/cluster/metadata")["nodes"]) == 2
+    until("all brokers are listed", lambda: len(call("/cluster/metadata")["nodes"]) == 2)
     call("/streams", b'{"name": "shop", "options": {"ensemble_size": "3", "write_quorum": "3", "ack_quorum": "2"}}')
     call("/streams/shop/topics", json.dumps({
         "name": "orders", "partitions_count": PARTITIONS, "compression_algorithm": "none", "message_expiry": 0, "max_topic_size": 0,
@@ -283,12 +310,29 @@ def follow():
         count = len(writer.acknowledged)
         until("messages are acknowledged", lambda: len(writer.acknowledged) > count + 20)
 
+    @runbook("Most ZooKeeper servers lose their data")
+    def _():
+        for machine in zookeepers:
+            machine.stop(signal.SIGKILL)
+        for machine in zookeepers[1:]:
+            shutil.rmtree(machine.disk / "zookeeper/version-2")
+            shutil.copytree(zookeepers[0].disk / "zookeeper/version-2", machine.disk / "zookeeper/version-2")
+        for machine in zookeepers:
+            start_zookeeper(machine)
+        until("every partition has an owner", lambda: owned(["broker-1", "broker-2"]))
+        write_everywhere(1)
+
     @runbook("Back up and restore the catalog")
     def _():
         backup = WORK / "backup"
         backed_up = set(writer.acknowledged)
         run("sh", "-c", f"mkdir {backup} && cp -r {zookeepers[0].disk}/zookeeper/version-2 {backup}/"
             f" && cp {zookeepers[0].disk}/zookeeper/version-2/log.* {backup}/version-2/")
+        # The cluster goes on: partitions move and get new ledgers, and the bookies delete ledgers that the backup names.
+        brokers[0].stop()
+        write_everywhere(2)
+        for machine in bookies[1:]:
+            collect_garbage(machine)
         for machine in brokers + bookies + [recovery] + zookeepers:
             machine.stop()
         # As documented: when a broker stops, its partitions begin new ledgers, which the backup does not have.
@@ -297,12 +341,20 @@ def follow():
             shutil.rmtree(machine.disk / "zookeeper/version-2")
             shutil.copytree(backup / "version-2", machine.disk / "zookeeper/version-2")
             start_zookeeper(machine)
+        client = zookeepers[0].command(JAVA, "-cp", f"{ROOT}/target/compose/lib/*", "org.apache.zookeeper.ZooKeeperMain", "-waitforconnection")
+        subprocess.run(**client, input=b"create /ledgers/idgen/skip\ndelete /ledgers/idgen/skip\n" * 1000, check=True, capture_output=True, timeout=300)
         for machine in bookies[1:]:
             start_bookie(machine)
         for machine in brokers:
             start_broker(machine)
         until("all brokers are ready", lambda: all(ready(b) for b in brokers))
         until("every partition has an owner", lambda: owned(["broker-1", "broker-2"]))
+
+        write_everywhere(3)
+        assert call(TOPIC + "/partitions/0/replication")["ledgers"][-1]["ledger_id"] > 1000
+        lost = [p for p in range(PARTITIONS) if not has_offset(1, p)]
+        assert len(lost) == json.dumps(call("/recovery")).count("consumer offsets of this partition are lost"), call("/recovery")
+        print(f"Lost and reported: the consumer offsets of {len(lost)} partitions")
 
     writer.running = False
     writer.join(30)

@@ -159,9 +159,9 @@ groups:
           summary: "{{ $labels.job }}: partitions that no broker serves: {{ $value }}"
           description: "GET /actuator/health shows damaged partitions, and the brokers' logs say why others cannot be opened. The alert also fires if Prometheus cannot reach one of the brokers (docs/cluster.md, When something fails)."
       - alert: KeptlogPendingBytesNearLimit
-        expr: keptlog_cluster_pending_bytes / keptlog_cluster_pending_limit_bytes > 0.8
+        expr: max_over_time(keptlog_cluster_pending_bytes[1m]) / keptlog_cluster_pending_limit_bytes > 0.3
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: entries on their way to bookies take {{ $value | humanizePercentage }} of their memory"
-          description: "At 100 %, writes get 503. Usually one bookie is slow or frozen: see GET /bookies. With enough memory, you can raise keptlog.cluster.pending-bytes."
+          description: "The writes of one partition get 503 from 37 % on. Usually one bookie is slow or frozen: see GET /bookies. With enough memory, you can raise keptlog.cluster.pending-bytes."

@@ -9,6 +9,8 @@
   </appender>
   <!-- As in application.yaml. -->
   <logger name="org.apache.pulsar" level="WARN"/>
+  <logger name="org.apache.bookkeeper" level="WARN"/>
+  <logger name="org.apache.zookeeper" level="WARN"/>
   <root level="INFO">
     <appender-ref ref="CONSOLE"/>
   </root>

@@ -255,7 +255,7 @@ tests:
   - name: KeptlogPendingBytesNearLimit
     interval: 1m
     input_series:
-      - {series: 'keptlog_cluster_pending_bytes{job="keptlog", instance="broker-1"}', values: '50x20 60x40'}
+      - {series: 'keptlog_cluster_pending_bytes{job="keptlog", instance="broker-1"}', values: '10x20 23x40'}
       - {series: 'keptlog_cluster_pending_bytes{job="keptlog", instance="broker-2"}', values: '0x60'}
       - {series: 'keptlog_cluster_pending_limit_bytes{job="keptlog", instance="broker-1"}', values: '64x60'}
       - {series: 'keptlog_cluster_pending_limit_bytes{job="keptlog", instance="broker-2"}', values: '64x60'}

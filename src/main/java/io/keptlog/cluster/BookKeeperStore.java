@@ -41,7 +41,8 @@ import org.slf4j.LoggerFactory;
 public final class BookKeeperStore implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(BookKeeperStore.class);
     private static final int TELL_BROKERS_MILLIS = 1_000;
-    private static final int HANDOVER_MILLIS = 4_000;
+    private static final int HANDOVER_MILLIS = 5_000;
+    private static final int JOIN_MILLIS = 8_000;
     private static final int COMMAND_SESSION_MILLIS = 10_000;
 
     private final ClusterMetadata metadata;
@@ -206,15 +207,26 @@ public final class BookKeeperStore implements AutoCloseable {
         }
     }
 
-    /** Call this when the server is ready to serve its share of the partitions. */
+    /**
+     * Call this when the server can serve its share of the partitions. Waits for a few seconds until it has one, because the next broker of a rolling
+     * restart is stopped as soon as this one is ready.
+     */
     public void takePartitions() {
-        executor.execute(() -> {
-            if (brokers.live().size() > 1) {
-                // Others serve this broker's share until it is warm.
-                rehearse();
-            }
-            balancer.resume();
-        });
+        var joined = CompletableFuture.supplyAsync(
+                        () -> {
+                            if (brokers.live().size() > 1) {
+                                // Others serve this broker's share until it is warm.
+                                rehearse();
+                            }
+                            return balancer.resume();
+                        },
+                        executor)
+                .thenCompose(resumed -> resumed);
+        try {
+            Deadline.inMillis(JOIN_MILLIS).get(joined);
+        } catch (ExecutionException | TimeoutException e) {
+            LOG.info("This broker has no share of the partitions yet: {}", e.toString());
+        }
     }
 
     private Successor successor() {

@@ -1,11 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster;
 
+import com.github.benmanes.caffeine.cache.Caffeine;
+import com.google.common.collect.Sets;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.QuorumPolicy;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
@@ -15,6 +21,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.stream.Collectors;
 import org.apache.bookkeeper.client.BKException;
@@ -25,6 +32,7 @@ import org.apache.bookkeeper.meta.LedgerUnderreplicationManager;
 import org.apache.bookkeeper.meta.MetadataClientDriver;
 import org.apache.bookkeeper.meta.UnderreplicatedLedger;
 import org.apache.bookkeeper.net.BookieId;
+import org.apache.bookkeeper.proto.BookieClientImpl;
 import org.apache.bookkeeper.stats.NullStatsLogger;
 import org.apache.bookkeeper.stats.OpStatsData;
 import org.apache.bookkeeper.stats.OpStatsLogger;
@@ -37,7 +45,7 @@ import org.slf4j.LoggerFactory;
 /** The registered bookies, and whether they are enough for a new ledger. Thread-safe. Throws QUORUM_UNAVAILABLE if they cannot be listed. */
 final class Bookies {
     private static final Logger LOG = LoggerFactory.getLogger(Bookies.class);
-    /** Every partition asks once a second. */
+    /** Every partition asks several times a second, and all of them share one request to the metadata store. */
     private static final long FRESH_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
     /** BookKeeper's placement tries random bookies, so a second attempt may find what the first did not. */
     private static final int PLACEMENT_ATTEMPTS = 3;
@@ -45,9 +53,15 @@ final class Bookies {
     private final BookKeeper bookKeeper;
     private final BookieRacks racks;
     private final BookieLatencies latencies;
-    private volatile @Nullable Listed listed;
+    /** Bookies that {@link #dropStalled} has just disconnected. Long enough for every partition to start a ledger without them. */
+    private final Set<String> stalled = Collections.newSetFromMap(Caffeine.newBuilder()
+            .expireAfterWrite(Duration.ofSeconds(3))
+            .<String, Boolean>build()
+            .asMap());
 
-    private record Listed(Set<String> writable, long atNanos) {}
+    private @Nullable Listed listed;
+
+    private record Listed(CompletableFuture<Set<String>> writable, CompletableFuture<Set<String>> live, long atNanos) {}
 
     Bookies(BookKeeper bookKeeper, BookieRacks racks, BookieLatencies latencies) {
         this.bookKeeper = bookKeeper;
@@ -69,25 +83,49 @@ final class Bookies {
 
     /** The bookies that accept new ledgers. */
     Set<String> writable(Deadline deadline) {
-        Listed now = listed;
-        if (now == null || System.nanoTime() - now.atNanos() > FRESH_NANOS) {
-            now = new Listed(names(registrations().getWritableBookies(), deadline), System.nanoTime());
-            listed = now;
-        }
-        return now.writable();
+        return ClusterErrors.await(listed().writable(), deadline, "The bookies cannot be listed");
     }
 
     /** All registered bookies, writable or not. */
     Set<String> live(Deadline deadline) {
-        var live = new HashSet<>(writable(deadline));
-        live.addAll(names(registrations().getReadOnlyBookies(), deadline));
-        return live;
+        return ClusterErrors.await(listed().live(), deadline, "The bookies cannot be listed");
     }
 
-    private static Set<String> names(CompletableFuture<Versioned<Set<BookieId>>> answer, Deadline deadline) {
-        return ClusterErrors.await(answer, deadline, "The bookies cannot be listed").getValue().stream()
-                .map(BookieId::toString)
-                .collect(Collectors.toUnmodifiableSet());
+    private synchronized Listed listed() {
+        if (listed == null || System.nanoTime() - listed.atNanos() > FRESH_NANOS) {
+            var writable = registrations().getWritableBookies().thenApply(Bookies::names);
+            var readOnly = registrations().getReadOnlyBookies().thenApply(Bookies::names);
+            listed = new Listed(
+                    writable,
+                    writable.thenCombine(readOnly, (a, b) -> Set.copyOf(Sets.union(a, b))),
+                    System.nanoTime());
+        }
+        return listed;
+    }
+
+    private static Set<String> names(Versioned<Set<BookieId>> bookies) {
+        return bookies.getValue().stream().map(BookieId::toString).collect(Collectors.toUnmodifiableSet());
+    }
+
+    /**
+     * Disconnects the bookies whose last add has timed out, and keeps new ledgers away from them for a while. The client gives up such an add, but its
+     * entry stays in the connection's queue, and takes memory there, for as long as the bookie does not read.
+     */
+    void dropStalled() {
+        for (String bookie : latencies.takeTimedOut()) {
+            BookieId id = BookieId.parse(bookie);
+            bookKeeper.getClientCtx().getBookieWatcher().quarantineBookie(id);
+            stalled.add(bookie);
+            var connections = ((BookieClientImpl) bookKeeper.getClientCtx().getBookieClient()).lookupClient(id);
+            if (connections != null) {
+                connections.disconnect(false);
+            }
+        }
+    }
+
+    /** Whether a bookie of the ensemble was just disconnected for holding up writes, and a new ledger can do without it. */
+    boolean canReplaceStalled(List<String> ensemble, QuorumPolicy policy, Set<String> writable) {
+        return !Collections.disjoint(stalled, ensemble) && enough(policy, Sets.difference(writable, stalled));
     }
 
     /** {@code host:port} of a bookie's admin server, if it has one. */
@@ -200,6 +238,22 @@ final class Bookies {
      */
     static final class BookieLatencies extends NullStatsLogger {
         private final Map<String, Adds> byBookie = new ConcurrentHashMap<>();
+        private final Duration addTimeout;
+
+        BookieLatencies(Duration addTimeout) {
+            this.addTimeout = addTimeout;
+        }
+
+        /** The bookies whose last add has timed out. Each time-out is returned once. */
+        List<String> takeTimedOut() {
+            var found = new ArrayList<String>();
+            byBookie.forEach((bookie, adds) -> {
+                if (adds.timedOut.getAndSet(false)) {
+                    found.add(bookie);
+                }
+            });
+            return found;
+        }
 
         /** Ends the present window and starts the next one. */
         void nextWindow() {
@@ -237,7 +291,8 @@ final class Bookies {
             };
         }
 
-        private static final class Adds implements OpStatsLogger {
+        private final class Adds implements OpStatsLogger {
+            private final AtomicBoolean timedOut = new AtomicBoolean();
             private final OpStatsLogger none;
             private final LongAdder nanos = new LongAdder();
             private final LongAdder count = new LongAdder();
@@ -257,13 +312,21 @@ final class Bookies {
 
             @Override
             public void registerSuccessfulEvent(long time, TimeUnit unit) {
+                timedOut.set(false);
+                record(time, unit);
+            }
+
+            private void record(long time, TimeUnit unit) {
                 nanos.add(unit.toNanos(time));
                 count.increment();
             }
 
             @Override
             public void registerFailedEvent(long time, TimeUnit unit) {
-                registerSuccessfulEvent(time, unit);
+                if (unit.toNanos(time) >= addTimeout.toNanos()) {
+                    timedOut.set(true);
+                }
+                record(time, unit);
             }
 
             @Override

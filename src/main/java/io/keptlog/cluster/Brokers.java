@@ -17,7 +17,7 @@ import tools.jackson.databind.json.JsonMapper;
  * The live brokers, and the locks of the partitions that they own. Registrations and locks are ephemeral values. As long as a broker finds its own registration,
  * created by its present session, it also holds all locks of that session, and it renews a short lease. After the lease has expired, other brokers may
  * own what this one thinks it owns. A lock decides which broker tries to write; BookKeeper's fencing decides which one can. While a broker starts or stops, it is
- * paused: it is live, but has no share of the partitions. Thread-safe, but only one thread may call {@link #keepAlive}.
+ * paused: it is live, but has no share of the partitions. Thread-safe, but only one thread may call {@link #keepAlive} and {@link #resume}.
  */
 final class Brokers {
     private static final String PATH = ClusterMetadata.ROOT + "/brokers";
@@ -133,6 +133,7 @@ final class Brokers {
     void resume() {
         paused = false;
         storePause();
+        refresh();
     }
 
     boolean isPaused() {

@@ -136,6 +136,11 @@ final class LedgerAppender implements AddEntryCallback {
         };
     }
 
+    /** Whether entries on their way to bookies have taken too much memory since the last call. */
+    boolean wasShortOfMemory() {
+        return pendingBytes.wasShort();
+    }
+
     long epoch() {
         return epoch;
     }

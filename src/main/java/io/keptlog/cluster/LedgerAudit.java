@@ -9,12 +9,13 @@ import io.keptlog.domain.DepthReport.DepthCounts;
 import io.keptlog.domain.DepthReport.DepthRange;
 import io.keptlog.domain.DepthReport.EntryPlace;
 import io.keptlog.domain.Limits;
-import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,6 +23,8 @@ import org.jspecify.annotations.Nullable;
  * copies only while one of its bookies is away, any other ledger when it has new entries, when bookies come or go, and after a while. One thread.
  */
 final class LedgerAudit {
+    private final LongSupplier nanoClock;
+
     /** The entries before this one have all their copies. */
     private long from;
 
@@ -33,12 +36,16 @@ final class LedgerAudit {
     private Set<String> away = Set.of();
     private boolean checked;
     private boolean open = true;
-    /** The number of messages of a closed ledger that had all its copies, or −1. It has them again when its bookies are back. */
+    /** The number of messages of a closed ledger that had all its copies, or −1. When its bookies are back, only the first entries are checked: they show a bookie that has lost its disk. */
     private long completeMessages = -1;
 
     private long nextCheckNanos;
     private long waitMillis;
     private @Nullable Scan scan;
+
+    LedgerAudit(LongSupplier nanoClock) {
+        this.nanoClock = nanoClock;
+    }
 
     /** A check in progress; it may take several turns. */
     private static final class Scan {
@@ -46,7 +53,7 @@ final class LedgerAudit {
         long messagesBefore;
         long firstMissing = -1;
         DepthCounts rest = DepthCounts.NONE;
-        final List<DepthRange> missing = new ArrayList<>();
+        List<DepthRange> missing = List.of();
 
         Scan(long at) {
             this.at = at;
@@ -61,10 +68,9 @@ final class LedgerAudit {
                 }
                 firstMissing = firstMissing < 0 ? range.firstEntry() : firstMissing;
                 rest = rest.plus(DepthCounts.of(range));
-                if (!full && missing.size() < Limits.DEPTH_KEPT_RANGES_MAX) {
-                    missing.add(range);
-                }
             }
+            missing = DepthRange.worst(
+                    Stream.concat(missing.stream(), report.notFull().stream()).toList());
             at += report.entries();
         }
     }
@@ -91,11 +97,8 @@ final class LedgerAudit {
         }
         scan = null;
         away = nowAway;
-        nextCheckNanos = System.nanoTime();
+        nextCheckNanos = nanoClock.getAsLong();
         waitMillis = 0;
-        if (nowAway.isEmpty() && completeMessages >= 0) {
-            complete(completeMessages);
-        }
     }
 
     private Set<String> away() {
@@ -104,23 +107,16 @@ final class LedgerAudit {
         return found;
     }
 
-    private void complete(long messages) {
-        completeMessages = messages;
-        counts = DepthCounts.full(messages);
-        messagesBefore = messages;
-        missing = List.of();
-    }
-
     /** Whether to check the ledger now. */
     boolean due(long entries, boolean isOpen) {
         if (!checked || scan != null) {
             return true;
         }
-        boolean waited = System.nanoTime() - nextCheckNanos >= 0;
+        boolean waited = nanoClock.getAsLong() - nextCheckNanos >= 0;
         if (!missing.isEmpty()) {
             return waited || (open && !isOpen);
         }
-        return completeMessages >= 0 ? !away.isEmpty() && waited : entries > from || (open && !isOpen);
+        return ((entries > from || !away.isEmpty()) && waited) || (open && !isOpen);
     }
 
     /**
@@ -139,6 +135,10 @@ final class LedgerAudit {
                 break;
             }
             now.add(report);
+            if (completeMessages >= 0 && away.isEmpty() && now.firstMissing < 0) {
+                now.messagesBefore = completeMessages - messagesBefore;
+                now.at = ledger.entries();
+            }
             if (turn.passed() && now.at < ledger.entries()) {
                 if (!checked) {
                     counts = DepthCounts.full(messagesBefore + now.messagesBefore)
@@ -164,10 +164,12 @@ final class LedgerAudit {
         missing = List.copyOf(done.missing);
         if (missing.isEmpty()) {
             if (!ledger.open()) {
-                complete(counts.messages());
+                completeMessages = counts.messages();
             }
             waitMillis = 0;
-            checkAgainIn(Limits.DEPTH_AGAIN_MAX_MILLIS);
+            // Each check of an open ledger also reads entries that are too young to count, so it must not run every
+            // second.
+            checkAgainIn(ledger.open() ? Limits.DEPTH_AGAIN_MIN_MILLIS : Limits.DEPTH_AGAIN_MAX_MILLIS);
             return;
         }
         if (missing.stream().anyMatch(r -> r.lacking().values().stream().anyMatch(s -> s != CopyState.UNREACHABLE))) {
@@ -178,6 +180,6 @@ final class LedgerAudit {
     }
 
     private void checkAgainIn(long millis) {
-        nextCheckNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis);
+        nextCheckNanos = nanoClock.getAsLong() + TimeUnit.MILLISECONDS.toNanos(millis);
     }
 }

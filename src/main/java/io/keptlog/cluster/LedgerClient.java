@@ -8,6 +8,7 @@ import io.keptlog.cluster.ClusterSettings.RackPolicy;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.QuorumPolicy;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -67,6 +68,7 @@ final class LedgerClient implements AutoCloseable {
         }
         conf.setAddEntryTimeout(addTimeoutSeconds);
         conf.setReadEntryTimeout(addTimeoutSeconds);
+        conf.setTimeoutMonitorIntervalSec(1);
         conf.setStickyReadsEnabled(true);
         // Without a spare for a dead bookie, a ledger goes on as long as its write sets still reach Qa. LedgerLog then
         // starts the next ledger on a complete ensemble.
@@ -85,7 +87,7 @@ final class LedgerClient implements AutoCloseable {
         var racks = new BookieRacks(metadata, rackPolicy);
         racks.reload();
         racks.configure(conf);
-        var latencies = new BookieLatencies();
+        var latencies = new BookieLatencies(Duration.ofSeconds(addTimeoutSeconds));
         bookKeeper = BookKeeper.forConfig(conf).statsLogger(latencies).build();
         bookies = new Bookies(bookKeeper, racks, latencies);
         managedLedgers = new ManagedLedgers(metadata.store(), bookKeeper);

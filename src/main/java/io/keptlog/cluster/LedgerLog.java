@@ -212,12 +212,15 @@ final class LedgerLog extends OwnedLog {
      * @param policy of the next ledger
      */
     void maintain(QuorumPolicy policy) {
+        if (appender.wasShortOfMemory()) {
+            client.bookies().dropStalled();
+        }
         Deadline deadline = readDeadline();
         String shortage = client.bookies().shortage(policy, deadline);
         appender.resume(shortage);
         roller.maintain(policy, shortage == null, deadline);
         producers.snapshotWhenDue(appender);
-        reader.trimRecentFrames();
+
         recordNewestLedger();
     }
 
@@ -261,7 +264,7 @@ final class LedgerLog extends OwnedLog {
 
     /**
      * Decides when a partition goes on to its next ledger: when the present one is full or old, when the policy has changed, and when a bookie of its ensemble is
-     * gone. It does so only while there are enough bookies for the next ledger, because a failed roll fails all appends in flight. Thread-safe.
+     * gone or holds up writes. It does so only while there are enough bookies for the next ledger, because a failed roll fails all appends in flight. Thread-safe.
      */
     private static final class LedgerRoller {
         private static final int LOOKUP_MILLIS = 2_000;
@@ -385,7 +388,11 @@ final class LedgerLog extends OwnedLog {
             if (!client.policy(current, deadline).equals(policy)) {
                 return "another policy";
             }
-            return writable.containsAll(ensemble()) ? null : "a bookie of its ensemble is gone";
+            List<String> ensemble = ensemble();
+            if (client.bookies().canReplaceStalled(ensemble, policy, writable)) {
+                return "a bookie of its ensemble holds up writes";
+            }
+            return writable.containsAll(ensemble) ? null : "a bookie of its ensemble is gone";
         }
     }
 

@@ -15,6 +15,7 @@ import io.keptlog.domain.message.Slice.RecordRun;
 import io.keptlog.storage.PartitionLog.SealedSegment;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.FrameHeader;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -68,7 +69,7 @@ final class LedgerReader implements AutoCloseable {
             Deadline deadline) {
         this.entries = entries;
         this.reader = new EntryReader(client, incarnation, memory.arriving().share());
-        this.locator = new OffsetLocator(reader);
+        this.locator = new OffsetLocator(reader, memory.recent());
         this.recent = new RecentFrames(memory.recent());
         this.unread = memory.unread().share();
         Map.Entry<Long, Long> last = entries.get().lastEntry();
@@ -80,6 +81,7 @@ final class LedgerReader implements AutoCloseable {
             openedAt = frame.chain();
             tail = new Tail(frame.place(), openedAt.endOffset());
         }
+        recent.open();
     }
 
     /** The end of the log when it was opened. */
@@ -268,9 +270,11 @@ final class LedgerReader implements AutoCloseable {
         return List.copyOf(sealed);
     }
 
-    /** Gives up recent frames if more partitions share the memory now. Call this every so often. */
-    void trimRecentFrames() {
+    /** Shrinks the caches if more partitions share the memory now, and closes ledgers that nobody reads. Call this every so often. */
+    void trimCaches() {
         recent.trim();
+        locator.trim();
+        reader.handles.cleanUp();
     }
 
     @Override
@@ -356,6 +360,9 @@ final class LedgerReader implements AutoCloseable {
 
     /** The newest confirmed frames, so that readers of the tail rarely wait for a bookie. Thread-safe. */
     private static final class RecentFrames {
+        /** The objects around a frame, which are larger than a small frame itself. */
+        private static final int OVERHEAD_BYTES = 256;
+
         private final ConcurrentSkipListMap<Long, StoredFrame> byBaseOffset = new ConcurrentSkipListMap<>();
         private final ReadMemory.FrameMemory memory;
         private long bytes;
@@ -365,20 +372,22 @@ final class LedgerReader implements AutoCloseable {
             this.memory = memory;
         }
 
+        /** Takes this partition's share of the memory, until {@link #close}. */
+        synchronized void open() {
+            hasShare = true;
+            memory.join();
+        }
+
         synchronized void add(StoredFrame frame) {
-            if (!hasShare) {
-                hasShare = true;
-                memory.join();
-            }
             byBaseOffset.put(frame.baseOffset(), frame);
-            bytes += frame.lengthBytes();
+            bytes += frame.lengthBytes() + OVERHEAD_BYTES;
             trim();
         }
 
         synchronized void trim() {
             long maxBytes = memory.bytesForEach();
             while (bytes > maxBytes && !byBaseOffset.isEmpty()) {
-                bytes -= byBaseOffset.pollFirstEntry().getValue().lengthBytes();
+                bytes -= byBaseOffset.pollFirstEntry().getValue().lengthBytes() + OVERHEAD_BYTES;
             }
         }
 
@@ -404,14 +413,18 @@ final class LedgerReader implements AutoCloseable {
      */
     private static final class OffsetLocator {
         private static final int PLACES_MAX = 4096;
+        /** A place takes about 100 bytes. All of them may take an eighth of what the recent frames take. */
+        private static final int FRAME_BYTES_PER_PLACE = 800;
         /** One in so many entries is remembered. */
         private static final int REMEMBER_EVERY = 64;
 
         private final EntryReader reader;
+        private final ReadMemory.FrameMemory memory;
         private final Map<Long, Start> starts = new ConcurrentHashMap<>();
         private final ConcurrentSkipListMap<Long, Place> places = new ConcurrentSkipListMap<>();
 
-        OffsetLocator(EntryReader reader) {
+        OffsetLocator(EntryReader reader, ReadMemory.FrameMemory memory) {
+            this.memory = memory;
             this.reader = reader;
         }
 
@@ -431,7 +444,12 @@ final class LedgerReader implements AutoCloseable {
 
         private void remember(StoredFrame frame) {
             places.put(frame.baseOffset(), frame.place());
-            if (places.size() > PLACES_MAX) {
+            trim();
+        }
+
+        void trim() {
+            long max = Math.min(PLACES_MAX, memory.bytesForEach() / FRAME_BYTES_PER_PLACE);
+            while (places.size() > max) {
                 places.pollFirstEntry();
             }
         }
@@ -538,6 +556,7 @@ final class LedgerReader implements AutoCloseable {
 
         private final Cache<Long, CompletableFuture<ReadHandle>> handles = Caffeine.newBuilder()
                 .maximumSize(8)
+                .expireAfterAccess(Duration.ofMinutes(1))
                 .executor(Runnable::run)
                 .<Long, CompletableFuture<ReadHandle>>removalListener(
                         (ledgerId, handle, why) -> close(Objects.requireNonNull(handle)))

@@ -54,6 +54,8 @@ final class ManagedLedgers {
         var config = new ManagedLedgerFactoryConfig();
         // The library caches for active cursors only, and the logs have none. LedgerReader keeps the recent frames.
         config.setMaxCacheSize(0);
+        // By default, it visits every managed ledger a hundred times a second to evict from that cache.
+        config.setCacheEvictionIntervalMs(TimeUnit.MINUTES.toMillis(10));
         config.setNumManagedLedgerSchedulerThreads(2);
         factory = new ManagedLedgerFactoryImpl(metadata, bookKeeper, config);
     }

@@ -26,6 +26,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.apache.bookkeeper.client.api.LedgerEntries;
 import org.apache.bookkeeper.client.api.LedgerEntry;
@@ -81,6 +82,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
      * Fences the former owner and reads its offsets.
      *
      * @param numbers gives every write of this broker a different number
+     * @param lost is told the ledger if its bookies have nothing of it, before the offsets start again empty
      */
     OffsetLedger(
             LedgerClient client,
@@ -88,7 +90,8 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
             String partition,
             QuorumPolicy policy,
             BookieMonitor bookieMonitor,
-            AtomicLong numbers) {
+            AtomicLong numbers,
+            LongConsumer lost) {
         this.client = client;
         this.metadata = metadata;
         this.path = path(partition);
@@ -100,7 +103,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
         this.newest = firstNumber;
         this.pointer = Pointer.read(metadata, path);
         if (pointer != null) {
-            recover(pointer.ledgerId(), Deadline.inMillis(OPEN_WAIT_MILLIS));
+            recover(pointer.ledgerId(), lost, Deadline.inMillis(OPEN_WAIT_MILLIS));
             startLedger();
         }
     }
@@ -109,10 +112,14 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
         return ClusterMetadata.ROOT + "/offsets/" + partition;
     }
 
-    private void recover(long ledgerId, Deadline deadline) {
+    private void recover(long ledgerId, LongConsumer lost, Deadline deadline) {
         try {
             ReadHandle handle = deadline.get(client.openLedger(ledgerId, true));
             long last = handle.getLastAddConfirmed();
+            if (last < 0) {
+                // Its snapshot was confirmed before it was named.
+                lost.accept(ledgerId);
+            }
             for (long at = 0; at <= last; at += ENTRIES_PER_READ) {
                 long to = Math.min(last, at + ENTRIES_PER_READ - 1);
                 try (LedgerEntries read = deadline.get(handle.readAsync(at, to))) {

@@ -11,10 +11,12 @@ import io.keptlog.domain.catalog.CatalogState;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,6 +28,11 @@ final class OwnershipBalancer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(OwnershipBalancer.class);
     /** Partitions move only after the set of brokers has been the same for this long. */
     private static final long STABLE_NANOS = TimeUnit.SECONDS.toNanos(3);
+
+    /** A move takes about ten times as long as preparing the next owner does. */
+    private static final int QUICK_MILLIS = 50;
+    /** After this time, partitions also move to a broker that stays slow. */
+    private static final long PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(1);
 
     private static final int WAIT_MILLIS = 2_000;
     private static final int HANDOVER_MILLIS = 30_000;
@@ -43,6 +50,7 @@ final class OwnershipBalancer implements AutoCloseable {
     private final Semaphore openings = new Semaphore(OPENINGS_AT_ONCE);
     private final AtomicBoolean handingOver = new AtomicBoolean();
     private volatile boolean resumed;
+    private final CompletableFuture<Void> hasShare = new CompletableFuture<>();
     private final PeriodicTask task = new PeriodicTask("ownership-balancer", Duration.ofMillis(500), this::round);
 
     OwnershipBalancer(
@@ -62,10 +70,11 @@ final class OwnershipBalancer implements AutoCloseable {
         task.start(Duration.ZERO);
     }
 
-    /** Takes this broker's share of the partitions from the next round on. */
-    void resume() {
+    /** Takes this broker's share of the partitions from the next round on. The result completes when the other brokers can know that. */
+    CompletableFuture<Void> resume() {
         resumed = true;
         task.wake();
+        return hasShare;
     }
 
     /** Starts the next round at once. */
@@ -75,6 +84,9 @@ final class OwnershipBalancer implements AutoCloseable {
 
     private void round() {
         if (!brokers.keepAlive()) {
+            LOG.warn(
+                    "The session with the metadata store has ended, and other brokers may have taken over: partitions={}",
+                    ownership.open().size());
             ownership.dropAll();
             brokers.letGo();
             return;
@@ -83,6 +95,7 @@ final class OwnershipBalancer implements AutoCloseable {
             // After a failure, the next round tries again.
             brokers.resume();
             resumed = false;
+            hasShare.complete(null);
         }
         CatalogState state = catalog.refresh();
         ownership.open().forEach(this::maintain);
@@ -109,6 +122,7 @@ final class OwnershipBalancer implements AutoCloseable {
     }
 
     private void maintain(OwnedPartition partition, QuorumPolicy policy) {
+        partition.log().reader.trimCaches();
         LedgerLog log = partition.writableLog();
         if (log != null) {
             log.maintain(policy);
@@ -166,18 +180,26 @@ final class OwnershipBalancer implements AutoCloseable {
     /** The new owner needs a new ledger. If it could not create one, the partition stays here, where its open ledger still takes writes. */
     private void handOver(List<OwnedPartition> partitions) {
         try {
-            ownership.handOver(
-                    partitions.stream()
-                            .filter(partition -> canCreateLedger(
-                                    catalog.policy(partition.spec().ref())))
-                            .toList(),
-                    HANDOVERS_AT_ONCE,
-                    Deadline.inMillis(HANDOVER_MILLIS));
+            partitions.stream()
+                    .filter(partition ->
+                            canCreateLedger(catalog.policy(partition.spec().ref())))
+                    // Broker by broker, so that a slow one holds up only its own share.
+                    .collect(Collectors.groupingBy(partition -> brokers.preferredOwner(partition.name())))
+                    .values()
+                    .forEach(share -> ownership.handOver(
+                            share, HANDOVERS_AT_ONCE, this::nextOwnerIsReady, Deadline.inMillis(HANDOVER_MILLIS)));
         } catch (KeptlogException e) {
             LOG.debug("partitions were not handed over: {}", e.reason());
         } finally {
             handingOver.set(false);
         }
+    }
+
+    /** A broker that has just started is slow under load until its code is compiled. Meanwhile, the partition is better off here. */
+    private boolean nextOwnerIsReady(OwnedPartition partition) {
+        var quick = Deadline.inMillis(QUICK_MILLIS);
+        return ownership.prepare(brokers.preferredOwner(partition.name()))
+                && (!quick.passed() || brokers.unchangedNanos() > PATIENCE_NANOS);
     }
 
     @Override

@@ -27,6 +27,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -41,8 +42,9 @@ import org.slf4j.LoggerFactory;
 final class PartitionOwnership implements LocalPartitions {
     private static final Logger LOG = LoggerFactory.getLogger(PartitionOwnership.class);
     private static final int OPEN_WAIT_MILLIS = 40_000;
-    private static final int FIRST_RETRY_MILLIS = 4;
-    private static final int RETRY_MAX_MILLIS = 50;
+    private static final int FIRST_RETRY_MILLIS = 12;
+    private static final int RETRY_MAX_MILLIS = 200;
+    private static final int OPEN_RETRY_MILLIS = 50;
     /** Each partition is without an owner while it moves. If more moved at once, each would take longer. */
     static final int MOVES_AT_ONCE = 8;
 
@@ -55,6 +57,7 @@ final class PartitionOwnership implements LocalPartitions {
     private final PartitionStorage storage;
     private final Successor successor;
     private final Executor executor;
+    private final Executor moves;
     private final OwnedPartitions owned = new OwnedPartitions();
     /** The owners of other partitions. An outdated one costs one more request. */
     private final Cache<String, Broker> otherOwners = Caffeine.newBuilder()
@@ -74,6 +77,7 @@ final class PartitionOwnership implements LocalPartitions {
         this.storage = storage;
         this.successor = successor;
         this.executor = executor;
+        this.moves = new PriorityExecutor(executor);
     }
 
     /** Makes another broker open a partition that nobody owns. */
@@ -159,7 +163,7 @@ final class PartitionOwnership implements LocalPartitions {
         if (other != null) {
             return other;
         }
-        executor.execute(() -> {
+        moves.execute(() -> {
             try {
                 mine.complete(take(name, spec));
                 damaged.remove(spec);
@@ -236,26 +240,31 @@ final class PartitionOwnership implements LocalPartitions {
                 Runnable::run);
     }
 
-    /** Hands partitions over to the brokers that should own them, a few at a time, and waits until those have opened them. */
-    void handOver(List<OwnedPartition> partitions, int atOnce, Deadline deadline) {
+    /**
+     * Hands partitions over to the brokers that should own them, a few at a time, and waits until those have opened them.
+     *
+     * @param mayMove is asked right before each move; after a no, one fewer moves at a time
+     */
+    void handOver(List<OwnedPartition> partitions, int atOnce, Predicate<OwnedPartition> mayMove, Deadline deadline) {
         if (partitions.isEmpty()) {
             return;
         }
-        prepareSuccessors(partitions);
         long start = System.nanoTime();
         var longestNanos = new AtomicLong();
+        var moved = new AtomicLong();
         var left = new ConcurrentLinkedQueue<>(partitions);
         CompletableFuture<?>[] movers = Stream.generate(() -> CompletableFuture.runAsync(
                         () -> {
                             for (OwnedPartition next = left.poll();
-                                    next != null && !deadline.passed();
+                                    next != null && !deadline.passed() && mayMove.test(next);
                                     next = left.poll()) {
                                 long begun = System.nanoTime();
                                 handOver(next, deadline);
+                                moved.incrementAndGet();
                                 longestNanos.accumulateAndGet(System.nanoTime() - begun, Math::max);
                             }
                         },
-                        executor))
+                        moves))
                 .limit(Math.min(atOnce, partitions.size()))
                 .toArray(CompletableFuture<?>[]::new);
         try {
@@ -263,25 +272,27 @@ final class PartitionOwnership implements LocalPartitions {
         } catch (ExecutionException | TimeoutException e) {
             LOG.info("Not all partitions were handed over; their next owners recover them: {}", e.toString());
         }
-        LOG.info(
-                "Partitions handed over: count={} duration_ms={} longest_ms={}",
-                partitions.size() - left.size(),
-                TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start),
-                TimeUnit.NANOSECONDS.toMillis(longestNanos.get()));
+        if (moved.get() > 0) {
+            LOG.info(
+                    "Partitions handed over: count={} duration_ms={} longest_ms={}",
+                    moved.get(),
+                    TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start),
+                    TimeUnit.NANOSECONDS.toMillis(longestNanos.get()));
+        }
     }
 
-    private void prepareSuccessors(List<OwnedPartition> partitions) {
-        partitions.stream()
-                .map(partition -> brokers.preferredOwner(partition.name()))
-                .distinct()
-                .filter(next -> !next.equals(brokers.self()))
-                .forEach(next -> {
-                    try {
-                        successor.prepare(next.peerAddress(), Deadline.inMillis(PREPARE_MILLIS));
-                    } catch (KeptlogException e) {
-                        LOG.debug("broker {} does not answer yet: {}", next.name(), e.reason());
-                    }
-                });
+    /** Prepares the next owner of partitions, which takes it a few round trips to the metadata store. Returns whether it has answered. */
+    boolean prepare(Broker next) {
+        if (next.equals(brokers.self())) {
+            return false;
+        }
+        try {
+            successor.prepare(next.peerAddress(), Deadline.inMillis(PREPARE_MILLIS));
+            return true;
+        } catch (KeptlogException e) {
+            LOG.debug("broker {} does not answer yet: {}", next.name(), e.reason());
+            return false;
+        }
     }
 
     private void handOver(OwnedPartition partition, Deadline deadline) {
@@ -306,7 +317,7 @@ final class PartitionOwnership implements LocalPartitions {
                 if (e.code() != ErrorCode.NOT_PRIMARY || attempt == OPEN_ATTEMPTS || deadline.passed()) {
                     throw e;
                 }
-                pause(RETRY_MAX_MILLIS, deadline, e);
+                pause(OPEN_RETRY_MILLIS, deadline, e);
             }
         }
     }
@@ -315,7 +326,14 @@ final class PartitionOwnership implements LocalPartitions {
     void leave(Deadline deadline) {
         closed = true;
         while (!owned.isEmpty() && !deadline.passed()) {
-            handOver(owned.open(), MOVES_AT_ONCE, deadline);
+            List<OwnedPartition> left = owned.open();
+            left.stream()
+                    .map(partition -> brokers.preferredOwner(partition.name()))
+                    .distinct()
+                    .forEach(this::prepare);
+            // The first move runs code that both brokers have not used for long, and would hold up those beside it.
+            left.stream().findFirst().ifPresent(first -> handOver(List.of(first), 1, partition -> true, deadline));
+            handOver(owned.open(), MOVES_AT_ONCE, partition -> true, deadline);
             LockSupport.parkNanos(this, TimeUnit.MILLISECONDS.toNanos(FIRST_RETRY_MILLIS));
         }
     }
@@ -395,7 +413,7 @@ final class PartitionOwnership implements LocalPartitions {
     }
 
     private <T> T route(PartitionSpec spec, Deadline deadline, Supplier<T> here, Function<String, T> there) {
-        for (int retryMillis = FIRST_RETRY_MILLIS; ; retryMillis = Math.min(RETRY_MAX_MILLIS, retryMillis * 2)) {
+        for (int retryMillis = FIRST_RETRY_MILLIS; ; retryMillis = Math.min(RETRY_MAX_MILLIS, retryMillis * 5 / 4)) {
             try {
                 Broker other = otherOwner(spec);
                 return other == null ? callHere(here) : there.apply(other.peerAddress());

@@ -16,6 +16,8 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.PartitionSpec.LogOptions;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.RecoveryReport;
+import io.keptlog.domain.message.BatchBuilder;
+import io.keptlog.domain.message.BufferPool;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.ProducerStates;
 import java.nio.charset.StandardCharsets;
@@ -27,6 +29,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
@@ -55,6 +58,7 @@ final class PartitionStorage {
     private final InstantSource clock;
     private final ClusterReports reports;
     private final ReadMemory readMemory;
+    private final Executor background = new PriorityExecutor(Thread::startVirtualThread);
     private final AtomicLong offsetWrites = new AtomicLong();
 
     /**
@@ -199,41 +203,46 @@ final class PartitionStorage {
                 trimmed.chain(),
                 readMemory,
                 deadline);
-        FrameChain tail = reader.openedAt();
-        long firstOffset = Math.max(trimmed.firstOffset(), reader.firstOffset(deadline));
-        long epoch = Math.max(result(opening, deadline), tail.epoch() + 1);
-        var appender = new LedgerAppender(
-                ledger,
-                interceptor,
-                reader,
-                pendingBytes,
-                clock,
-                spec.incarnation(),
-                epoch,
-                tail,
-                producerStates(
-                        spec,
-                        producers,
-                        result(snapshot, deadline).orElse(null),
-                        reader,
-                        firstOffset,
-                        tail.endOffset(),
-                        deadline));
-        return new LedgerLog(
-                spec,
-                client,
-                bookieMonitor,
-                id -> recordLedger(spec, id),
-                ledger,
-                appender,
-                reader,
-                producers,
-                firstOffset,
-                trimmed.reason());
+        try {
+            FrameChain tail = reader.openedAt();
+            long firstOffset = Math.max(trimmed.firstOffset(), reader.firstOffset(deadline));
+            long epoch = Math.max(result(opening, deadline), tail.epoch() + 1);
+            var appender = new LedgerAppender(
+                    ledger,
+                    interceptor,
+                    reader,
+                    pendingBytes,
+                    clock,
+                    spec.incarnation(),
+                    epoch,
+                    tail,
+                    producerStates(
+                            spec,
+                            producers,
+                            result(snapshot, deadline).orElse(null),
+                            reader,
+                            firstOffset,
+                            tail.endOffset(),
+                            deadline));
+            return new LedgerLog(
+                    spec,
+                    client,
+                    bookieMonitor,
+                    id -> recordLedger(spec, id),
+                    ledger,
+                    appender,
+                    reader,
+                    producers,
+                    firstOffset,
+                    trimmed.reason());
+        } catch (RuntimeException e) {
+            reader.close();
+            throw e;
+        }
     }
 
-    private static <T> CompletableFuture<T> inBackground(Supplier<T> work) {
-        return CompletableFuture.supplyAsync(work, Thread::startVirtualThread);
+    private <T> CompletableFuture<T> inBackground(Supplier<T> work) {
+        return CompletableFuture.supplyAsync(work, background);
     }
 
     private static <T> T result(CompletableFuture<T> work, Deadline deadline) {
@@ -326,13 +335,18 @@ final class PartitionStorage {
         }
         TrimmedTail trimmed = TrimmedTail.read(info == null ? null : info.properties, spec.incarnation());
         var reader = new LedgerReader(client, spec.incarnation(), () -> entries, trimmed.chain(), readMemory, deadline);
-        return new ReadOnlyLog(
-                spec,
-                reader,
-                Math.max(trimmed.firstOffset(), reader.firstOffset(deadline)),
-                trimmed.reason(),
-                sizeBytes,
-                shortage + "; the partition is read-only until then.");
+        try {
+            return new ReadOnlyLog(
+                    spec,
+                    reader,
+                    Math.max(trimmed.firstOffset(), reader.firstOffset(deadline)),
+                    trimmed.reason(),
+                    sizeBytes,
+                    shortage + "; the partition is read-only until then.");
+        } catch (RuntimeException e) {
+            reader.close();
+            throw e;
+        }
     }
 
     /** Fences a ledger and returns how many entries it has. */
@@ -345,23 +359,54 @@ final class PartitionStorage {
 
     /** Fences the former owner's ledger of consumer offsets, and reads it. */
     OffsetLedger openOffsets(PartitionSpec spec, QuorumPolicy policy) {
-        return new OffsetLedger(client, metadata, name(spec), policy, bookieMonitor, offsetWrites);
+        return new OffsetLedger(
+                client,
+                metadata,
+                name(spec),
+                policy,
+                bookieMonitor,
+                offsetWrites,
+                ledgerId -> reports.add(lostOffsets(spec, ledgerId)));
+    }
+
+    private RecoveryReport lostOffsets(PartitionSpec spec, long ledgerId) {
+        return new RecoveryReport(
+                clock.instant(),
+                spec.ref(),
+                spec.incarnation(),
+                RecoveryReport.Found.JOURNAL_DAMAGE,
+                RecoveryReport.Action.REPORTED,
+                -1,
+                -1,
+                -1,
+                -1,
+                true,
+                null,
+                "The consumer offsets of this partition are lost, because the bookies have nothing of ledger "
+                        + ledgerId
+                        + ". This can happen after a backup of ZooKeeper was restored. Consumers start again at the first message.");
     }
 
     /**
      * Opens, uses and deletes partitions that are in no catalog. Afterwards, the code is loaded and the bookies are connected, so that the first real partitions open faster.
-     * A crash meanwhile leaves a few empty ledgers.
+     * A crash meanwhile leaves a few tiny ledgers.
      */
     void rehearse(QuorumPolicy policy) {
-        var deadline = Deadline.inMillis(REHEARSAL_MILLIS);
-        for (int i = 0; i < REHEARSALS && !deadline.passed(); i++) {
+        var end = Deadline.inMillis(REHEARSAL_MILLIS);
+        for (int i = 0; i < REHEARSALS && !end.passed(); i++) {
+            var deadline = Deadline.inMillis(Limits.LEDGER_READ_MAX_MILLIS);
             var spec = new PartitionSpec(
                     new PartitionRef(0, 0, 0),
                     ThreadLocalRandom.current().nextLong(),
                     LogOptions.defaults(Durability.REPLICATED));
             create(spec);
             try {
-                openLog(spec, policy).close();
+                try (OwnedLog log = openLog(spec, policy);
+                        var batch = new BatchBuilder(new BufferPool(), 0)) {
+                    batch.begin();
+                    batch.end(0, 1, 0);
+                    var unused = log.append(batch.build(), deadline).awaitReplicated(deadline);
+                }
                 try (OffsetLedger offsets = openOffsets(spec, policy)) {
                     var unused = offsets.awaitReplicated(
                             offsets.store(new ConsumerKey(ConsumerKey.Kind.CONSUMER, 1), 0, deadline), deadline);

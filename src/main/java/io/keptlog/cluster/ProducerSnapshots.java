@@ -18,6 +18,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
+import org.apache.bookkeeper.client.BKException;
 import org.apache.bookkeeper.client.api.LedgerEntries;
 import org.apache.bookkeeper.client.api.ReadHandle;
 import org.apache.bookkeeper.client.api.WriteHandle;
@@ -117,7 +118,7 @@ final class ProducerSnapshots {
         }
     }
 
-    /** Null if the ledger does not exist. */
+    /** Null if the ledger does not exist, or none of its bookies has it. */
     private @Nullable List<ProducerState> read(long ledgerId) {
         var deadline = Deadline.inMillis(WAIT_MILLIS);
         try {
@@ -133,7 +134,7 @@ final class ProducerSnapshots {
                 var ignored = handle.closeAsync();
             }
         } catch (ExecutionException | TimeoutException e) {
-            if (LedgerClient.isMissing(e.getCause())) {
+            if (LedgerClient.isMissing(e.getCause()) || e.getCause() instanceof BKException.BKNoSuchEntryException) {
                 return null;
             }
             throw ClusterErrors.unavailable("The state of the idempotent producers cannot be read", e);

@@ -11,14 +11,14 @@ import java.util.concurrent.atomic.AtomicInteger;
  * @param recent see {@link LedgerReader}
  */
 record ReadMemory(FrameMemory recent, SharedBytes arriving, SharedBytes unread) {
-    private static final int HEAP_PART = 8;
+    private static final int HEAP_PART = 16;
 
     static ReadMemory of(long bytesForEach) {
         return new ReadMemory(
                 new FrameMemory(bytesForEach), new SharedBytes(bytesForEach), new SharedBytes(bytesForEach));
     }
 
-    /** Three eighths of the heap. */
+    /** Three sixteenths of the heap. */
     static ReadMemory ofHeap() {
         return of(Runtime.getRuntime().maxMemory() / HEAP_PART);
     }

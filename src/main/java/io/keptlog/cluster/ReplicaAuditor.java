@@ -108,7 +108,7 @@ final class ReplicaAuditor implements AutoCloseable {
     /** Guaranteed partitions come first, and again after each second that the others take. */
     private void round() {
         Collection<OwnedPartition> owned = partitions.get();
-        known.keySet().retainAll(owned.stream().map(OwnedPartition::spec).toList());
+        known.keySet().retainAll(owned.stream().map(OwnedPartition::spec).collect(Collectors.toSet()));
         List<OwnedPartition> first =
                 owned.stream().filter(p -> guaranteed.test(p.spec().ref())).toList();
         first.forEach(this::audit);
@@ -148,7 +148,7 @@ final class ReplicaAuditor implements AutoCloseable {
         audit.ledgers.keySet().retainAll(entries.keySet());
         var due = new ArrayList<Long>();
         entries.forEach((id, count) -> {
-            LedgerAudit ledger = audit.ledgers.computeIfAbsent(id, i -> new LedgerAudit());
+            LedgerAudit ledger = audit.ledgers.computeIfAbsent(id, i -> new LedgerAudit(System::nanoTime));
             ledger.liveBookies(live);
             if (ledger.due(count, id.equals(open))) {
                 due.add(id);
@@ -185,7 +185,7 @@ final class ReplicaAuditor implements AutoCloseable {
         Function<EntryPlace, DepthReport> step = restore && !ledger.open()
                 ? from -> restore(audit, lookUp, incarnation, from)
                 : from -> repair.check(ledgers, incarnation, from, Limits.DEPTH_AUDIT_STEP_ENTRIES, stepDeadline());
-        LedgerAudit known = audit.ledgers.computeIfAbsent(ledgerId, i -> new LedgerAudit());
+        LedgerAudit known = audit.ledgers.computeIfAbsent(ledgerId, i -> new LedgerAudit(System::nanoTime));
         boolean complete = known.check(ledger, step, turn);
         if (complete && known.missing().isEmpty()) {
             audit.endLedgerWaitMillis = 0;
@@ -369,9 +369,7 @@ final class ReplicaAuditor implements AutoCloseable {
             var ranges = new ArrayList<DepthRange>();
             for (LedgerAudit ledger : ledgers.values()) {
                 counts = counts.plus(ledger.counts());
-                if (ranges.size() < Limits.DEPTH_KEPT_RANGES_MAX) {
-                    ranges.addAll(ledger.missing());
-                }
+                ranges.addAll(ledger.missing());
             }
             result = new KeptDepth(
                     guaranteed,

@@ -55,6 +55,8 @@ final class ReplicaRepair {
     private static final int ENTRIES_AT_ONCE_MAX = 32;
     private static final int BYTES_AT_ONCE = 2 << 20;
     private static final int FAILURES_MAX = 20;
+    /** A smaller copy counts as this much, because its request costs as much. */
+    private static final int COPY_MIN_BYTES = 1 << 10;
 
     private final LedgerClient client;
     private final BookieCopies copies;
@@ -168,7 +170,7 @@ final class ReplicaRepair {
                 states.put(one.getKey(), copy.state());
                 if (copy.header() != null) {
                     header = copy.header();
-                    bytes += header.frameLength();
+                    bytes += Math.max(header.frameLength(), COPY_MIN_BYTES);
                 }
             }
             found.add(new EntryCopies(ledger, first + found.size(), states, header));

@@ -24,11 +24,22 @@ final class SharedBytes {
     /** The bytes of one partition. */
     final class Share {
         private long own;
+        private boolean refused;
+
+        /** Whether bytes were refused since the last call, or half of the memory of all partitions is in use. */
+        boolean wasShort() {
+            synchronized (SharedBytes.this) {
+                boolean wasShort = refused || bytes > maxBytes / 2;
+                refused = false;
+                return wasShort;
+            }
+        }
 
         /** Returns whether there was room. If nobody has anything, there is room for any size. */
         boolean tryTake(long more) {
             synchronized (SharedBytes.this) {
                 if (!isAllowed(own, bytes, more)) {
+                    refused = true;
                     return false;
                 }
                 own += more;

@@ -88,7 +88,7 @@ public class ClusterConfiguration {
                     new QuorumPolicy(cluster.ensembleSize(), cluster.writeQuorum(), cluster.ackQuorum()),
                     cluster.sessionTimeout(),
                     properties.writeTimeout(),
-                    cluster.pendingBytes().toBytes(),
+                    properties.pendingBytes(),
                     cluster.auditRate().toBytes(),
                     new RackPolicy(cluster.minRacksPerWriteQuorum(), cluster.enforceMinRacks()));
         } catch (IllegalArgumentException e) {

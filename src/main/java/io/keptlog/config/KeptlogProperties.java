@@ -78,14 +78,12 @@ public record KeptlogProperties(
             requireBetween("live.stall-timeout", stallTimeout, Duration.ofMillis(100), Duration.ofMinutes(5));
         }
 
-        public int readers() {
-            return maxReaders != null ? maxReaders : HeapShares.ofThisProcess().liveReaders();
+        int readers(HeapShares heap) {
+            return maxReaders != null ? maxReaders : heap.liveReaders();
         }
 
-        public int readersPerUser() {
-            return maxReadersPerUser != null
-                    ? maxReadersPerUser
-                    : HeapShares.ofThisProcess().liveReadersPerUser();
+        int readersPerUser(HeapShares heap) {
+            return maxReadersPerUser != null ? maxReadersPerUser : heap.liveReadersPerUser();
         }
     }
 
@@ -117,7 +115,7 @@ public record KeptlogProperties(
      * @param writeQuorum default of a stream's write quorum (Qw): the bookies that store each entry
      * @param ackQuorum default of a stream's ack quorum (Qa): the bookies that must have synced an entry before it is acknowledged
      * @param sessionTimeout a broker that is silent for this long loses its partitions
-     * @param pendingBytes entries that bookies have not confirmed yet, over all partitions; writes beyond it get 503
+     * @param pendingBytes entries that bookies have not confirmed yet, over all partitions; writes beyond it get 503. By default an eighth of the heap, at most 64 MB
      * @param auditRate bytes per second that this broker reads in the background to count the copies of entries
      * @param minRacksPerWriteQuorum racks that the copies of an entry are spread over, at most Qw
      * @param enforceMinRacks whether to refuse a ledger that cannot be spread over that many racks, instead of placing it as well as possible
@@ -135,7 +133,7 @@ public record KeptlogProperties(
             @DefaultValue("2") int writeQuorum,
             @DefaultValue("2") int ackQuorum,
             @DefaultValue("8s") Duration sessionTimeout,
-            @DefaultValue("64MB") DataSize pendingBytes,
+            @Nullable DataSize pendingBytes,
             @DefaultValue("8MB") DataSize auditRate,
             @DefaultValue("2") int minRacksPerWriteQuorum,
             @DefaultValue("false") boolean enforceMinRacks) {}
@@ -187,7 +185,20 @@ public record KeptlogProperties(
     public long bytesInFlight() {
         return maxBytesInFlight != null
                 ? maxBytesInFlight.toBytes()
-                : HeapShares.ofThisProcess().bodyBytes(maxRequestBody.toBytes());
+                : heapShares().bodyBytes(maxRequestBody.toBytes());
+    }
+
+    /** A broker needs the other half of its heap for its partitions, and for entries on their way to and from bookies. */
+    HeapShares heapShares() {
+        return new HeapShares(Runtime.getRuntime().maxMemory() / (cluster.metadataUri() == null ? 1 : 2));
+    }
+
+    long pendingBytes() {
+        return cluster.pendingBytes() != null
+                ? cluster.pendingBytes().toBytes()
+                : Math.min(
+                        Limits.LEDGER_PENDING_DEFAULT_BYTES,
+                        Runtime.getRuntime().maxMemory() / 8);
     }
 
     private static boolean isBelowOne(@Nullable Integer number) {
@@ -235,14 +246,10 @@ public record KeptlogProperties(
      * The defaults of the settings that limit memory, as shares of the heap, so that a server with a small heap refuses requests before it runs
      * out of memory. With a large heap the values of {@link Limits} apply.
      *
-     * @param heapBytes the maximum size of the heap
+     * @param heapBytes the part of the heap that requests share
      */
     record HeapShares(long heapBytes) {
         private static final int CONNECTIONS_MIN = 64;
-
-        static HeapShares ofThisProcess() {
-            return new HeapShares(Runtime.getRuntime().maxMemory());
-        }
 
         /** For request bodies being processed: a quarter of the heap, but at least enough for the largest body. */
         long bodyBytes(long largestBodyBytes) {

@@ -7,7 +7,6 @@ import io.keptlog.access.PasswordCheck;
 import io.keptlog.access.Pbkdf2Passwords;
 import io.keptlog.access.RootUser;
 import io.keptlog.access.Sessions;
-import io.keptlog.config.KeptlogProperties.HeapShares;
 import io.keptlog.config.ServerConfiguration.EdgeAndUsers;
 import io.keptlog.config.ServerLifecycle.LiveReadersLifecycle;
 import io.keptlog.config.SnapshotParts.RecentLog;
@@ -141,7 +140,7 @@ public class ServerConfiguration {
         @Bean
         HttpSettings httpSettings(KeptlogProperties properties, Environment environment) {
             int connections = environment.getProperty(
-                    MAX_CONNECTIONS, Integer.class, HeapShares.ofThisProcess().connections());
+                    MAX_CONNECTIONS, Integer.class, properties.heapShares().connections());
             Integer perAddress = properties.maxConnectionsPerAddress();
             return new HttpSettings(
                     properties.maxRequestBody().toBytes(),
@@ -213,8 +212,8 @@ public class ServerConfiguration {
     }
 
     @Bean
-    BufferPool bufferPool() {
-        return new BufferPool(HeapShares.ofThisProcess().pooledClassBytes());
+    BufferPool bufferPool(KeptlogProperties properties) {
+        return new BufferPool(properties.heapShares().pooledClassBytes());
     }
 
     @Bean
@@ -225,7 +224,10 @@ public class ServerConfiguration {
     @Bean
     LiveReaders liveReaders(PollService polls, OpenLogs openLogs, KeptlogProperties properties, ServiceMeters meters) {
         var readers = new LiveReaders(
-                polls, openLogs, properties.live().readers(), properties.live().readersPerUser());
+                polls,
+                openLogs,
+                properties.live().readers(properties.heapShares()),
+                properties.live().readersPerUser(properties.heapShares()));
         meters.liveReaders(readers::count);
         return readers;
     }

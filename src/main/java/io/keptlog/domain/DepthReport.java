@@ -2,6 +2,7 @@
 package io.keptlog.domain;
 
 import java.time.Instant;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -71,7 +72,7 @@ public record DepthReport(long entries, List<DepthRange> ranges, @Nullable Entry
      *
      * @param guaranteed whether missing copies are restored in the background
      * @param counts of all messages that were checked
-     * @param ranges those with fewer than Qw copies at the last check, oldest first, at most {@link Limits#DEPTH_KEPT_RANGES_MAX}
+     * @param ranges those with fewer than Qw copies at the last check, see {@link DepthRange#worst}
      * @param failures why the last attempt to restore them failed
      * @param written number of copies that were written again since the partition was opened here
      * @param lookedAt end of the last check; null before the first
@@ -86,7 +87,7 @@ public record DepthReport(long entries, List<DepthRange> ranges, @Nullable Entry
         public static final KeptDepth NOTHING = new KeptDepth(false, DepthCounts.NONE, List.of(), List.of(), 0, null);
 
         public KeptDepth {
-            ranges = List.copyOf(ranges.subList(0, Math.min(ranges.size(), Limits.DEPTH_KEPT_RANGES_MAX)));
+            ranges = DepthRange.worst(ranges);
             failures = List.copyOf(failures);
         }
     }
@@ -167,6 +168,15 @@ public record DepthReport(long entries, List<DepthRange> ranges, @Nullable Entry
             BELOW_ACK_QUORUM,
             /** None, although all bookies answered. */
             LOST
+        }
+
+        /** The {@link Limits#DEPTH_KEPT_RANGES_MAX} ranges with the fewest copies, oldest first. */
+        public static List<DepthRange> worst(List<DepthRange> ranges) {
+            return ranges.stream()
+                    .sorted(Comparator.comparingInt(DepthRange::present).thenComparingInt(DepthRange::unreachable))
+                    .limit(Limits.DEPTH_KEPT_RANGES_MAX)
+                    .sorted(Comparator.comparingLong(DepthRange::ledgerId).thenComparingLong(DepthRange::firstEntry))
+                    .toList();
         }
 
         public Depth depth() {

@@ -69,10 +69,16 @@ public final class ClusterMeters {
                 .register(rows.toList(), true);
     }
 
-    /** Sets the gauges of the first {@link Limits#AT_RISK_GAUGES_MAX} streams, for the partitions that this broker owns. */
+    /** Sets the gauges of the {@link Limits#AT_RISK_GAUGES_MAX} streams in the worst state, for the partitions that this broker owns. */
     public void showStreams(Collection<StreamDepth> streams) {
         List<StreamDepth> shown = streams.stream()
-                .sorted(Comparator.comparingInt(StreamDepth::streamId))
+                .sorted(Comparator.comparing(
+                                StreamDepth::counts,
+                                Comparator.comparingLong(DepthCounts::lost)
+                                        .thenComparingLong(DepthCounts::belowAckQuorum)
+                                        .thenComparingLong(DepthCounts::belowWriteQuorum)
+                                        .reversed())
+                        .thenComparingInt(StreamDepth::streamId))
                 .limit(Limits.AT_RISK_GAUGES_MAX)
                 .toList();
         stream(shown, "below.write.quorum", "Messages with fewer than Qw copies", DepthCounts::belowWriteQuorum);
@@ -111,6 +117,7 @@ public final class ClusterMeters {
                 null,
                 "Writable bookies that a new ledger of the stream lacks",
                 byStream.entrySet().stream()
+                        .sorted(Map.Entry.comparingByValue(Comparator.reverseOrder()))
                         .limit(Limits.AT_RISK_GAUGES_MAX)
                         .map(e -> Row.of(tag(e.getKey()), e.getValue())));
     }

@@ -55,7 +55,7 @@ public final class ExplainService {
 
     public enum Verdict {
         KEPT,
-        /** Some bookies are away, and it is not known on how many others each message is. */
+        /** Nobody has checked the copies since bookies went away, or since the partition got its owner. */
         UNKNOWN,
         MAY_BE_LOST,
         LOST
@@ -213,6 +213,10 @@ public final class ExplainService {
                                     .max()
                                     .orElse(0));
                 }
+            }
+            boolean hasMessages = partition.ledgers().stream().anyMatch(ledger -> ledger.entries() > 0);
+            if (partition.kept() == null || (hasMessages && partition.kept().lookedAt() == null)) {
+                available = 0;
             }
             if (partition.kept() != null) {
                 for (DepthRange range : partition.kept().ranges()) {

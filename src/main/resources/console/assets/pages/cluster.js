@@ -17,8 +17,14 @@ const NEARLY_FULL = 0.85;
 const KNOWN = ['id', 'writable', 'journal_sync', 'disk_used_ratio', 'disk_free_bytes'];
 
 export async function clusterPage({signal}) {
-  const [brokers, bookies, owners] = await Promise.all([nodes(), get('/bookies', {signal}), get('/cluster/partitions?without_owner=true', {signal})]);
-  return {title: 'Cluster', node: h('div', {}, heading('Cluster', {note: 'Brokers serve requests. Bookies store the messages.'}), brokerCard(brokers, owners), ownerlessCard(owners), bookieCard(bookies))};
+  const [brokers, bookies, ownerless, owners] = await Promise.all([
+    nodes(),
+    get('/bookies', {signal}),
+    get('/cluster/partitions?without_owner=true', {signal}),
+    get('/cluster/partitions', {signal}),
+  ]);
+  const cards = [brokerCard(brokers, owners), ownerlessCard(ownerless), bookieCard(bookies), ownerCard(owners)];
+  return {title: 'Cluster', node: h('div', {}, heading('Cluster', {note: 'Brokers serve requests. Bookies store the messages.'}), ...cards)};
 }
 
 function brokerCard({nodes: list}, {owned}) {
@@ -58,6 +64,24 @@ function ownerlessCard({without_owner: missing, partitions}) {
   );
 }
 
+/** A row for each topic and broker. */
+function ownerCard({partitions, owned, without_owner: missing}) {
+  if (partitions.length === 0) {
+    return null;
+  }
+  const all = Object.values(owned).reduce((sum, n) => sum + n, missing);
+  const columns = [
+    ['Topic', ([p]) => `Stream ${p.stream_id}, topic ${p.topic_id}`],
+    ['Broker', ([p]) => p.broker ?? 'none'],
+    ['Partitions', (group) => group.map((p) => p.partition_id).join(', ')],
+  ];
+  return card(
+    'Owners of partitions',
+    table('Owners of partitions', columns, [...Map.groupBy(partitions, (p) => `${p.stream_id}/${p.topic_id}/${p.broker}`).values()]),
+    all > partitions.length ? h('p', {class: 'hint'}, `These are the first ${count(partitions.length)} of ${plural(all, 'partition')}.`) : null,
+  );
+}
+
 /** Further members of the reply, by their own names. */
 function more(bookie) {
   const rest = Object.entries(bookie).filter(([k, v]) => !KNOWN.includes(k) && v !== null && typeof v !== 'object');
@@ -74,7 +98,7 @@ function free({disk_free_bytes: size, disk_used_ratio: used}) {
 function bookieCard(bookies) {
   const columns = [
     ['Bookie', (b) => h('span', {class: 'verbatim strong'}, b.id)],
-    ['Writes', (b) => (b.writable ? pill('accepted', 'good') : pill('read-only', 'warn'))],
+    ['Writes', (b) => (b.writable ? pill('accepted', 'good') : b.status === 'away' ? pill('away', 'bad') : pill('read-only', 'warn'))],
     ['fsync', (b) => pill(SYNCS[b.journal_sync]?.text ?? b.journal_sync, SYNCS[b.journal_sync]?.tone)],
     ['Free space', free],
   ];

@@ -79,9 +79,7 @@ class ContainerIT {
         assertThat(Files.getFileStore(directory).getUsableSpace())
                 .as("bytes that are free on the disk")
                 .isGreaterThan(3L * GIBIBYTES << 30);
-        Path app = ServerProcess.jar().resolveSibling("system-tests").resolve("image");
-        UnpackedJar.make(ServerProcess.jar(), List.of(), app);
-        ImageCommands image = ImageCommands.of(Path.of("Dockerfile"), app);
+        var image = new ImageCommands(UnpackedJar.imageCommand("ENTRYPOINT"), UnpackedJar.imageCommand("CMD"));
         BinaryOperator<Usage> larger = BinaryOperator.maxBy(Comparator.comparingLong(Usage::withoutFilePages));
         try (MemoryGroup group = MemoryGroup.make(LIMIT);
                 var memory = new Sampler(50, () -> most.accumulateAndGet(group.usage(), larger))) {
@@ -321,29 +319,5 @@ class ContainerIT {
      * @param serve the entry point
      * @param health what asks whether it lives
      */
-    record ImageCommands(List<String> serve, List<String> health) {
-        private static final Pattern SERVE = Pattern.compile("(?m)^ENTRYPOINT (\\[.*])$");
-        private static final Pattern HEALTH = Pattern.compile("(?m)^HEALTHCHECK .*\\\\\n +CMD (\\[.*])$");
-
-        public static ImageCommands of(Path dockerfile, Path app) {
-            try {
-                String text = Files.readString(dockerfile);
-                return new ImageCommands(command(text, SERVE, app), command(text, HEALTH, app));
-            } catch (IOException e) {
-                throw new UncheckedIOException(e);
-            }
-        }
-
-        private static List<String> command(String text, Pattern where, Path app) {
-            String list = where.matcher(text)
-                    .results()
-                    .findFirst()
-                    .orElseThrow(() -> new AssertionError("no " + where))
-                    .group(1);
-            return List.of(new JsonMapper().readValue(list, String[].class)).stream()
-                    .map(word ->
-                            word.equals("/opt/jre/bin/java") ? ServerProcess.java() : word.replace("/app/", app + "/"))
-                    .toList();
-        }
-    }
+    record ImageCommands(List<String> serve, List<String> health) {}
 }

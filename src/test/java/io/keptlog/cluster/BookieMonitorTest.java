@@ -5,6 +5,7 @@ import static io.keptlog.cluster.LedgerFixture.append;
 import static io.keptlog.storage.TestLogs.refused;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.fail;
 
 import io.keptlog.domain.ClusterView.BookieView;
 import io.keptlog.domain.ClusterView.BookieView.BookieSignals;
@@ -215,7 +216,13 @@ class BookieMonitorTest {
                 assertNotPersisted(log, append(log, "replicated").endOffset());
             }
             try (var offsets = new OffsetLedger(
-                    broker.client, broker.metadata, "a partition", policy, monitor, new AtomicLong())) {
+                    broker.client,
+                    broker.metadata,
+                    "a partition",
+                    policy,
+                    monitor,
+                    new AtomicLong(),
+                    ledgerId -> fail("lost"))) {
                 var consumer = new ConsumerKey(ConsumerKey.Kind.CONSUMER, 1);
                 assertNotPersisted(offsets, offsets.store(consumer, 7, Deadline.inMillis(5_000)));
             }

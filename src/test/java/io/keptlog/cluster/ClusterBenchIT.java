@@ -7,6 +7,7 @@ import io.keptlog.bench.TargetDirectory;
 import io.keptlog.cluster.ClusterSettings.RackPolicy;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
 import java.net.URI;
 import java.nio.file.Files;
@@ -47,7 +48,7 @@ class ClusterBenchIT {
     void measureAgainstARawClient() throws Exception {
         table.add("| what | HTTP /s | raw /s | ratio | HTTP p50 µs | raw p50 µs | HTTP p99 µs | raw p99 µs |");
         table.add("|---|---|---|---|---|---|---|---|");
-        try (var processes = new ClusterProcesses(directory, 2, 1, "--broker-heap=1024")) {
+        try (var processes = new ClusterProcesses(directory, 3, 1, "--broker-heap=1024")) {
             cluster = processes;
             int zooKeeper = cluster.zooKeeperPort();
             var metadata = new ClusterMetadata("zk:127.0.0.1:" + zooKeeper, 10_000);
@@ -60,6 +61,19 @@ class ClusterBenchIT {
                 compare("1,000 × 256 B, replicated, 64 at once", "replicated", Loops.messages(1000, 256), 64);
                 compare("1 × 1 KB, replicated, one at a time", "replicated", Loops.messages(1, 1024), 1);
                 compare("1 × 1 KB, persisted, one at a time", "persisted", Loops.messages(1, 1024), 1);
+                cluster.signal("bookie-3", "KILL");
+                Await.until(
+                        "the bookie is away",
+                        Duration.ofMinutes(1),
+                        () -> client.bookies()
+                                        .writable(Deadline.inMillis(5_000))
+                                        .size()
+                                == 2);
+                compare(
+                        "1 × 1 KB, replicated, 64 at once, one of three bookies away",
+                        "replicated",
+                        Loops.messages(1, 1024),
+                        64);
             } finally {
                 client.close();
             }

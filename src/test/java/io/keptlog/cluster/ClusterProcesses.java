@@ -7,6 +7,7 @@ import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
+import io.keptlog.system.harness.UnpackedJar;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -60,7 +61,7 @@ public final class ClusterProcesses implements AutoCloseable {
 
     private static ServerProcess start(int heapMegabytes, List<String> arguments, Path log) {
         var command = new ArrayList<>(List.of(ServerProcess.java(), "-Xmx" + heapMegabytes + "m", "-XX:+UseSerialGC"));
-        command.addAll(List.of("-jar", ServerProcess.jar().toString()));
+        command.addAll(UnpackedJar.command());
         command.addAll(arguments);
         return ServerProcess.spawn(command, ServerProcess.ROOT, log);
     }
@@ -88,13 +89,16 @@ public final class ClusterProcesses implements AutoCloseable {
 
     /** Starts a broker that has ended again, on its old port, and does not wait for it. The caller must close the returned process. */
     ServerProcess restartBroker(String name, String... settings) throws IOException {
+        var program = new ArrayList<>(List.of(ServerProcess.java(), "-Xmx512m"));
+        program.addAll(UnpackedJar.command());
+        return restartBroker(program, name, settings);
+    }
+
+    /** @param program the command line up to the server's settings */
+    ServerProcess restartBroker(List<String> program, String name, String... settings) throws IOException {
         Path home = directory.resolve(name);
-        var command = new ArrayList<>(List.of(
-                ServerProcess.java(),
-                "--enable-native-access=ALL-UNNAMED",
-                "-Xmx512m",
-                "-jar",
-                ServerProcess.jar().toString(),
+        var command = new ArrayList<>(program);
+        command.addAll(List.of(
                 "--server.port=" + Files.readString(home.resolve("port")).strip(),
                 "--keptlog.data-dir=" + home.resolve("data").toAbsolutePath(),
                 "--keptlog.cluster.metadata-uri=zk:127.0.0.1:" + zooKeeperPort(),

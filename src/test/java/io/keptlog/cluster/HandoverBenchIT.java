@@ -33,6 +33,7 @@ import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -47,7 +48,7 @@ class HandoverBenchIT {
     private static final int PARTITIONS = Integer.getInteger("bench.partitions", 100);
     private static final int ROUNDS = Integer.getInteger("bench.rounds", 1);
     /** Long enough for the JIT compilers of all processes. */
-    private static final Duration WARM_UP = Duration.ofSeconds(Integer.getInteger("bench.warm.seconds", 20));
+    private static final Duration WARM_UP = Duration.ofSeconds(Integer.getInteger("bench.warm.seconds", 60));
 
     private static final List<String> EVENTS =
             List.of(System.getProperty("bench.events", "term,back,kill8,kill4").split(","));
@@ -61,6 +62,7 @@ class HandoverBenchIT {
 
     private final List<String> table = new ArrayList<>();
     private final Map<String, ServerProcess> restarted = new TreeMap<>();
+    private final Map<String, Long> shares = new TreeMap<>();
     private ClusterProcesses cluster;
     private Producers producers;
 
@@ -71,10 +73,12 @@ class HandoverBenchIT {
         try (var processes = new ClusterProcesses(directory, 3, 2)) {
             cluster = processes;
             Map<String, String> policy = Map.of("ensemble_size", "2", "write_quorum", "2", "ack_quorum", "2");
+
             String topic = cluster.createTopic("handover", policy, PARTITIONS, "persisted");
             try (var load = new Producers(cluster.addresses, topic)) {
                 producers = load;
                 LockSupport.parkNanos(WARM_UP.toNanos());
+                List.of("broker-1", "broker-2").forEach(name -> shares.put(name, owned(name)));
                 report("nothing happens", () -> LockSupport.parkNanos(TimeUnit.SECONDS.toNanos(5)));
                 for (int round = 0; round < ROUNDS; round++) {
                     round();
@@ -126,7 +130,10 @@ class HandoverBenchIT {
             producers.up.set(number, 1);
         });
         report("its partitions move back", () -> {
-            Await.until(name + " has its share", Duration.ofMinutes(1), () -> owned(broker) > PARTITIONS / 4);
+            Awaitility.await(name + " has its share")
+                    .atMost(Duration.ofMinutes(4))
+                    .pollInterval(Duration.ofSeconds(2))
+                    .until(() -> owned(name) >= shares.get(name));
             calm();
         });
     }
@@ -147,10 +154,15 @@ class HandoverBenchIT {
         }
     }
 
-    private static int owned(Client broker) {
-        Matcher gauge = Pattern.compile("(?m)^keptlog_partitions(?:\\{[^}]*})? ([0-9.]+)")
-                .matcher(broker.get("/actuator/prometheus").text());
-        return gauge.find() ? (int) Double.parseDouble(gauge.group(1)) : 0;
+    /** Asks the other broker, which is warm. */
+    private long owned(String name) {
+        return cluster.brokers
+                .get(name.equals("broker-1") ? 1 : 0)
+                .get("/cluster/partitions")
+                .json()
+                .path("owned")
+                .path(name)
+                .asLong(0);
     }
 
     /** Waits until every partition has been written to without a pause for some time. */
@@ -161,12 +173,14 @@ class HandoverBenchIT {
 
     private void report(String event, Runnable action) {
         producers.start();
+        long start = System.nanoTime();
         action.run();
         long[] gaps = producers.gaps();
         row(String.format(
                 Locale.ROOT,
-                "%s | %.2f s | %.2f s | %.2f s | %s",
+                "%s (%.0f s) | %.2f s | %.2f s | %.2f s | %s",
                 event,
+                (System.nanoTime() - start) / 1e9,
                 gaps[gaps.length - 1] / 1e9,
                 gaps[gaps.length * 3 / 4] / 1e9,
                 gaps[gaps.length / 2] / 1e9,

@@ -11,6 +11,7 @@ import io.keptlog.domain.DepthReport.CopyState;
 import io.keptlog.domain.DepthReport.DepthCounts;
 import io.keptlog.domain.DepthReport.DepthRange;
 import io.keptlog.domain.DepthReport.EntryPlace;
+import io.keptlog.domain.Limits;
 import io.keptlog.domain.QuorumPolicy;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,7 +26,8 @@ class LedgerAuditTest {
     private static final Set<String> ALL = Set.of("a", "b");
     private static final long ENTRIES = 10;
 
-    private final LedgerAudit copies = new LedgerAudit();
+    private long nanos;
+    private final LedgerAudit copies = new LedgerAudit(() -> nanos);
     private final List<Long> asked = new ArrayList<>();
     /** Entries from here on are absent on the second bookie. */
     private long holesFrom = ENTRIES;
@@ -67,7 +69,7 @@ class LedgerAuditTest {
     }
 
     @Test
-    void aCompleteClosedLedgerIsCheckedAgainOnlyWhileABookieIsAway() {
+    void aCompleteClosedLedgerIsCheckedAgainOnlyWhenABookieLeavesOrReturns() {
         copies.liveBookies(ALL);
         assertThat(copies.due(ENTRIES, false)).isTrue();
         assertThat(look(ENTRIES, false)).isTrue();
@@ -79,16 +81,28 @@ class LedgerAuditTest {
         copies.liveBookies(Set.of("a"));
         assertThat(copies.due(ENTRIES, false)).as("a bookie is away").isTrue();
         copies.liveBookies(ALL);
-        assertThat(copies.due(ENTRIES, false))
-                .as("and is back before it was looked at")
-                .isFalse();
+        assertThat(copies.due(ENTRIES, false)).as("it is back").isTrue();
+        asked.clear();
+        look(ENTRIES, false);
+        assertThat(asked).as("the first entries are enough").containsExactly(0L);
+        assertThat(copies.due(ENTRIES, false)).isFalse();
         assertThat(copies.counts()).isEqualTo(DepthCounts.full(10));
+
+        copies.liveBookies(Set.of("a"));
+        copies.liveBookies(ALL);
+        holesFrom = 0;
+        look(ENTRIES, false);
+        assertThat(copies.counts().belowWriteQuorum())
+                .as("it is back with an empty disk")
+                .isEqualTo(10);
     }
 
     @Test
     void anOpenLedgerIsCheckedForNewEntriesAndOnceMoreWhenItIsClosed() {
         copies.liveBookies(ALL);
         assertThat(look(4, true)).isTrue();
+        assertThat(copies.due(6, true)).as("not again at once").isFalse();
+        nanos += Duration.ofMillis(Limits.DEPTH_AGAIN_MIN_MILLIS).toNanos();
         assertThat(copies.due(4, true)).isFalse();
         assertThat(copies.due(6, true)).isTrue();
         assertThat(look(6, true)).isTrue();

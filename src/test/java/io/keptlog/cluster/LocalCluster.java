@@ -71,6 +71,10 @@ public final class LocalCluster implements AutoCloseable {
         return bookies;
     }
 
+    long metadataRequests() {
+        return zooKeeper.requests();
+    }
+
     public String bookKeeperUri() {
         return "zk+hierarchical://127.0.0.1:" + zooKeeper.port() + "/ledgers";
     }

@@ -3,9 +3,11 @@ package io.keptlog.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.fail;
 
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Fault;
 import io.keptlog.domain.KeptlogException;
@@ -14,6 +16,7 @@ import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.OffsetStoreContract;
 import io.keptlog.storage.SyncTarget;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
@@ -52,7 +55,13 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
 
     private static OffsetLedger open(String partition, AtomicLong numbers) {
         return new OffsetLedger(
-                broker.client, broker.metadata, partition, QuorumPolicy.DEFAULT, broker.monitor, numbers);
+                broker.client,
+                broker.metadata,
+                partition,
+                QuorumPolicy.DEFAULT,
+                broker.monitor,
+                numbers,
+                ledgerId -> fail("lost"));
     }
 
     @BeforeEach
@@ -83,7 +92,8 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
                     "repeated",
                     QuorumPolicy.DEFAULT,
                     broker.monitor,
-                    new AtomicLong())) {
+                    new AtomicLong(),
+                    ledgerId -> fail("lost"))) {
                 assertThat(ledger.get(consumer, Deadline.inMillis(5_000)).orElse(0))
                         .isEqualTo(owner);
                 ledger.store(consumer, owner + 1, Deadline.inMillis(5_000));
@@ -91,6 +101,25 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
                 assertThat(ledger.get(consumer, Deadline.inMillis(5_000))).hasValue(owner + 1);
             }
         }
+    }
+
+    @Test
+    void offsetsThatNoBookieHasAnyMoreAreReportedOnce() throws Exception {
+        PartitionSpec spec = LedgerFixture.newSpec(Durability.PERSISTED);
+        long empty = broker.client
+                .createLedger(QuorumPolicy.DEFAULT, new byte[0])
+                .get()
+                .getId();
+        broker.metadata.create(
+                "/keptlog/offsets/" + PartitionStorage.name(spec),
+                Long.toString(empty).getBytes(StandardCharsets.UTF_8));
+
+        broker.storage.openOffsets(spec, QuorumPolicy.DEFAULT).close();
+        broker.storage.openOffsets(spec, QuorumPolicy.DEFAULT).close();
+
+        assertThat(new ClusterReports(broker.metadata).list())
+                .singleElement()
+                .matches(report -> report.needsAttention() && report.detail().contains("consumer offsets"));
     }
 
     @Test

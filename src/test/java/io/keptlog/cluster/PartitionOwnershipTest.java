@@ -22,6 +22,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.storage.PartitionLog;
+import io.keptlog.system.harness.Await;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -251,6 +252,27 @@ class PartitionOwnershipTest {
             one.later.remove().run();
             assertThat(one.owned.contains(one.partition.name())).isFalse();
             refused(ErrorCode.NOT_PRIMARY, () -> append(one.log, "refused"));
+        }
+    }
+
+    @Test
+    void theRequestsOfABrokerToTheMetadataStoreDoNotGrowWithItsIdlePartitions() throws Exception {
+        int partitions = 100;
+        try (var cluster = new LocalCluster(directory, 2);
+                BookKeeperStore broker = cluster.openBroker("broker")) {
+            createTopic(broker, partitions, Map.of());
+            Awaitility.await("all partitions are open")
+                    .atMost(Duration.ofSeconds(60))
+                    .until(() -> broker.logs().all().size() == partitions);
+
+            // The first rounds look up each new ledger once.
+            Awaitility.await("fewer requests in two seconds than partitions")
+                    .atMost(Duration.ofSeconds(20))
+                    .until(() -> {
+                        long before = cluster.metadataRequests();
+                        Await.pause(2_000);
+                        return cluster.metadataRequests() - before < partitions;
+                    });
         }
     }
 }

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("long")
 @Timeout(value = 600, unit = TimeUnit.SECONDS)
 class SlowBookieIT {
-    private static final int SECONDS = Integer.getInteger("frozen.seconds", 20);
+    private static final int SECONDS = Integer.getInteger("frozen.seconds", 15);
     private static final int WRITERS = 8;
     private static final long PENDING_BYTES = 8 << 20;
     /** Socket buffers, and memory that the garbage collector has not returned yet. */
@@ -76,6 +76,8 @@ class SlowBookieIT {
         private final AtomicBoolean stopped = new AtomicBoolean();
         final AtomicInteger stored = new AtomicInteger();
         final AtomicInteger busy = new AtomicInteger();
+        private long lastStoredNanos = System.nanoTime();
+        private long longestPauseNanos;
         final AtomicReference<String> odd = new AtomicReference<>();
 
         Load(String topic) {
@@ -89,9 +91,18 @@ class SlowBookieIT {
             }
         }
 
+        /** Returns the longest time without an acknowledgement so far. */
+        synchronized Duration endPause() {
+            long now = System.nanoTime();
+            longestPauseNanos = Math.max(longestPauseNanos, now - lastStoredNanos);
+            lastStoredNanos = now;
+            return Duration.ofNanos(longestPauseNanos);
+        }
+
         private void look(Reply reply) {
             if (reply.status() == 201) {
                 stored.incrementAndGet();
+                endPause();
                 return;
             }
             boolean told = reply.status() == 503 && !reply.header("Retry-After").isEmpty();
@@ -132,6 +143,8 @@ class SlowBookieIT {
             } finally {
                 cluster.signal(name, "CONT");
             }
+            Duration pause = load.endPause();
+            System.out.println("longest time without an acknowledgement: " + pause.toMillis() + " ms");
             int refused = load.busy.get();
             int stored = load.stored.get();
             long frozenMax = Collections.max(during);
@@ -154,6 +167,7 @@ class SlowBookieIT {
                     .as("the load is more than the budget takes while a bookie does not answer")
                     .isPositive();
             assertThat(load.odd.get()).isNull();
+            assertThat(pause).as("the longest time without an acknowledgement").isLessThan(Duration.ofSeconds(10));
         }
     }
 

@@ -3,6 +3,7 @@ package io.keptlog.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.fail;
 
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
@@ -33,7 +34,8 @@ class UnconfirmedOffsetTest {
                         "unconfirmed",
                         QuorumPolicy.DEFAULT,
                         broker.monitor,
-                        new AtomicLong())) {
+                        new AtomicLong(),
+                        ledgerId -> fail("lost"))) {
             offsets.store(CONSUMER, 7, soon());
             long number = offsets.store(OTHER, 3, soon());
             assertThat(offsets.get(CONSUMER, soon())).hasValue(7);

@@ -7,20 +7,29 @@ import io.keptlog.domain.ClusterView.BookieView.JournalSync;
 import io.keptlog.domain.DepthReport.DepthCounts;
 import io.keptlog.domain.DepthReport.DepthRange;
 import io.keptlog.domain.DepthReport.KeptDepth;
+import io.keptlog.domain.Limits;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.service.ExplainService.Failure;
 import io.keptlog.service.ExplainService.Verdict;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** What the loss of bookies means for a topic. */
 class ExplainInAClusterTest {
     private final ServiceFixture server = new ServiceFixture();
     private final FakeReplication replication = new FakeReplication();
+
+    @BeforeEach
+    void nothingIsMissing() {
+        replication.kept = audited(3, 0);
+    }
 
     private Map<String, Verdict> verdicts() {
         var explained = new ExplainService(
@@ -96,6 +105,27 @@ class ExplainInAClusterTest {
                 .containsEntry("loss_of_1_bookie", Verdict.MAY_BE_LOST)
                 .containsEntry("loss_of_2_bookies", Verdict.LOST);
         replication.kept = audited(1, 0);
+        assertThat(verdicts()).containsEntry("loss_of_1_bookie", Verdict.LOST);
+    }
+
+    @Test
+    void nothingIsPromisedBeforeTheOwnerHasCheckedTheCopiesOrWhileItDoesNotAnswer() {
+        server.aTopic(1, Map.of());
+        replication.ledgers.add(new QuorumPolicy(3, 3, 2));
+        replication.kept = KeptDepth.NOTHING;
+        assertThat(verdicts()).containsEntry("loss_of_1_bookie", Verdict.UNKNOWN);
+        replication.kept = null;
+        assertThat(verdicts()).containsEntry("loss_of_1_bookie", Verdict.UNKNOWN);
+    }
+
+    @Test
+    void manyHarmlessRangesDoNotHideOneWithASingleCopy() {
+        server.aTopic(1, Map.of());
+        replication.ledgers.add(new QuorumPolicy(3, 3, 2));
+        var ranges = new ArrayList<>(Collections.nCopies(
+                Limits.DEPTH_KEPT_RANGES_MAX, audited(2, 0).ranges().getFirst()));
+        ranges.addAll(audited(1, 0).ranges());
+        replication.kept = new KeptDepth(false, DepthCounts.NONE, ranges, List.of(), 0, Instant.EPOCH);
         assertThat(verdicts()).containsEntry("loss_of_1_bookie", Verdict.LOST);
     }
 

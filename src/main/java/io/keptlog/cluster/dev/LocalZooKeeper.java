@@ -36,6 +36,11 @@ public final class LocalZooKeeper implements AutoCloseable {
         return connections.getLocalPort();
     }
 
+    /** How many requests it has received. */
+    public long requests() {
+        return server.serverStats().getPacketsReceived();
+    }
+
     @Override
     public void close() {
         connections.shutdown();

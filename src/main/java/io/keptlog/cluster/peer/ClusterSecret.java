@@ -15,6 +15,7 @@ import java.security.MessageDigest;
 import java.time.InstantSource;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Proves with each request between brokers that its sender knows the cluster's secret, without sending it: the time, and its HMAC-SHA256. Without TLS, somebody
@@ -26,13 +27,24 @@ public final class ClusterSecret {
 
     private final SecretKeySpec key;
     private final InstantSource clock;
+    private volatile @Nullable ByteBuffer latest;
 
     public ClusterSecret(byte[] secret, InstantSource clock) {
         this.key = new SecretKeySpec(secret, "HmacSHA256");
         this.clock = clock;
     }
 
+    /** All requests of one second have the same proof. Callers must not change it. */
     private byte[] proof(long second) {
+        ByteBuffer proof = latest;
+        if (proof == null || proof.getLong(0) != second) {
+            proof = ByteBuffer.wrap(compute(second));
+            latest = proof;
+        }
+        return proof.array();
+    }
+
+    private byte[] compute(long second) {
         byte[] time = ByteBuffer.allocate(TIME_BYTES).putLong(second).array();
         try {
             Mac mac = Mac.getInstance(key.getAlgorithm());

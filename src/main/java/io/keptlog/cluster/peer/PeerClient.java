@@ -85,6 +85,8 @@ public final class PeerClient implements AutoCloseable {
     private ManagedChannel open(String address) {
         return NettyChannelBuilder.forTarget("dns:///" + address, credentials)
                 .directExecutor()
+                // The caller retries, with the owner that the partition has by then.
+                .disableRetry()
                 // Brokers reach each other directly, whatever the environment says about proxies.
                 .proxyDetector(target -> null)
                 .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_MILLIS)

@@ -8,6 +8,7 @@ import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
+import io.keptlog.system.harness.UnpackedJar;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.http.HttpHeaders;
@@ -34,7 +35,7 @@ final class ChaosCluster implements AutoCloseable {
     private final ChaosPlan plan;
     private final Network network;
     private final Clocks clocks;
-    private final Path program;
+
     private final Map<String, Part> parts = new TreeMap<>();
     /** The first user at each broker. */
     private final List<Client> clients = new ArrayList<>();
@@ -48,18 +49,6 @@ final class ChaosCluster implements AutoCloseable {
         this.plan = plan;
         this.network = network;
         this.clocks = new Clocks(plan.directory());
-        // An extracted jar starts in half the time.
-        Path extracted = plan.directory().resolve("jar");
-        program = extracted.resolve(plan.jar().getFileName());
-        Shell.run(
-                ServerProcess.java(),
-                "-Djarmode=tools",
-                "-jar",
-                plan.jar().toString(),
-                "extract",
-                "--force",
-                "--destination",
-                extracted.toString());
     }
 
     Network network() {
@@ -145,7 +134,7 @@ final class ChaosCluster implements AutoCloseable {
     }
 
     private List<String> program(String... arguments) {
-        var command = new ArrayList<>(List.of("-jar", program.toString()));
+        var command = new ArrayList<>(UnpackedJar.command(plan.app()));
         command.addAll(List.of(arguments));
         return command;
     }
@@ -222,7 +211,6 @@ final class ChaosCluster implements AutoCloseable {
         command.addAll(clocks.prefix(name));
         command.addAll(List.of(
                 ServerProcess.java(),
-                "--enable-native-access=ALL-UNNAMED",
                 "-Xmx" + heapMegabytes + "m",
                 "-XX:MaxDirectMemorySize=" + heapMegabytes + "m",
                 "-XX:+UseSerialGC",

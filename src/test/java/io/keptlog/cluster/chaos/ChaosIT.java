@@ -3,7 +3,7 @@ package io.keptlog.cluster.chaos;
 
 import static org.junit.jupiter.api.Assertions.assertAll;
 
-import io.keptlog.system.harness.ServerProcess;
+import io.keptlog.system.harness.UnpackedJar;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.ThreadLocalRandom;
@@ -52,7 +52,7 @@ class ChaosIT {
                 2,
                 namespaces,
                 directory,
-                ServerProcess.jar());
+                UnpackedJar.directory());
         assertAll(
                 () -> ChaosProcess.run(ChaosRun.class, plan, Duration.ofSeconds(SECONDS + BESIDES_SECONDS)),
                 () -> OutsideJudge.accepts(plan.history()));

@@ -19,7 +19,7 @@ record ChaosPlan(
         int brokers,
         boolean namespaces,
         Path directory,
-        Path jar) {
+        Path app) {
     static final int TOPICS = 2;
     static final int PARTITIONS = 2;
     static final int SLOTS = TOPICS * PARTITIONS;

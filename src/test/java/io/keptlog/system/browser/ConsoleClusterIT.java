@@ -71,6 +71,10 @@ class ConsoleClusterIT {
         looksWell(browser, "copies");
         browser.page(path + "?from=first");
         browser.awaitText("main [role=status]", "5 of 5 messages");
+
+        browser.page("/cluster");
+        browser.awaitText("main", "Stream " + id(client, "/streams/copied") + ", topic " + id(client, topic));
+        browser.screenshot("cluster-owners");
     }
 
     private static long id(Client client, String path) {

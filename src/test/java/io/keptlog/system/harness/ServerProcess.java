@@ -62,7 +62,7 @@ public final class ServerProcess implements AutoCloseable {
      * @param arguments those that begin with -X or -D go to the JVM, the others to the server
      */
     public static ServerProcess launch(Path dataDir, Map<String, String> environment, String... arguments) {
-        return launch(dataDir, QUICK, UnpackedJar.of(jar(), QUICK).command(), environment, arguments);
+        return launch(dataDir, QUICK, UnpackedJar.command(), environment, arguments);
     }
 
     /** A server for measurements: the JVM's own settings, nothing that shortens the start. */

@@ -2,81 +2,71 @@
 package io.keptlog.system.harness;
 
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import tools.jackson.databind.json.JsonMapper;
 
 /**
- * The jar as the container image has it: unpacked, with a cache of what a start loads. Servers of system tests start from it in half the
- * time. Made once for each jar, beside it.
+ * The jar as the container image has it: unpacked, with an ahead-of-time cache. Servers, bookies and commands start from it several times as fast.
+ * Made once for each jar, beside it. Measurements train it as long as the image does, with {@code -Dtraining=10}.
  */
 public final class UnpackedJar {
-    private static @Nullable UnpackedJar made;
+    private static final String CACHE = "keptlog.aot";
 
-    private final Path jar;
-    private final Path cache;
+    private UnpackedJar() {}
 
-    private UnpackedJar(Path jar, Path cache) {
-        this.jar = jar;
-        this.cache = cache;
+    /** The arguments between the JVM's settings and those of the program. */
+    public static List<String> command() {
+        return command(directory());
     }
 
-    /**
-     * @param jvm the settings that servers will have: a cache fits those it was made with
-     */
-    static synchronized UnpackedJar of(Path packed, List<String> jvm) {
-        UnpackedJar unpacked = made;
-        if (unpacked == null) {
-            unpacked = make(packed, jvm, packed.resolveSibling("system-tests"));
-            made = unpacked;
+    public static List<String> command(Path directory) {
+        return List.of(
+                "-XX:AOTCache=" + directory.resolve(CACHE),
+                "-jar",
+                directory.resolve("keptlog.jar").toString());
+    }
+
+    /** A command of {@code Dockerfile}, with this JVM and this jar. The instruction is ENTRYPOINT, or CMD for the health check. */
+    public static List<String> imageCommand(String instruction) throws IOException {
+        String list = Pattern.compile("(?m)^ *" + instruction + " (\\[.*])$")
+                .matcher(Files.readString(Path.of("Dockerfile")))
+                .results()
+                .findFirst()
+                .orElseThrow()
+                .group(1);
+        return Stream.of(JsonMapper.shared().readValue(list, String[].class))
+                .map(word ->
+                        word.replace("/app/", directory() + "/").replace("/opt/jre/bin/java", ServerProcess.java()))
+                .toList();
+    }
+
+    /** Has what the image has in {@code /app}. */
+    public static synchronized Path directory() {
+        Path packed = ServerProcess.jar();
+        String training = System.getProperty("training", "1");
+        Path directory = packed.resolveSibling("system-tests").resolve("app-" + training.replace(' ', '-'));
+        Path cache = directory.resolve(CACHE);
+        if (cache.toFile().lastModified() <= packed.toFile().lastModified()) {
+            Shell.run(
+                    ServerProcess.java(),
+                    "-Djarmode=tools",
+                    "-jar",
+                    packed.toString(),
+                    "extract",
+                    "--force",
+                    "--destination",
+                    directory.toString());
+            // Without this process's environment, which may have settings for another server.
+            var command = new ArrayList<>(List.of("env", "-i", ServerProcess.java(), "-XX:AOTCacheOutput=" + cache));
+            command.addAll(List.of("-cp", directory.resolve("keptlog.jar").toString(), "io.keptlog.TrainingRun"));
+            command.addAll(List.of(training.split(" ")));
+            Shell.run(command.toArray(String[]::new));
         }
-        return unpacked;
-    }
-
-    /** What comes after the JVM's settings and before the server's arguments. */
-    List<String> command() {
-        return List.of("-XX:AOTCache=" + cache, "-jar", jar.toString());
-    }
-
-    /**
-     * Made in this directory, as {@code Dockerfile} makes it in {@code /app}.
-     *
-     * @param jvm the settings that the cache is made with
-     */
-    public static UnpackedJar make(Path packed, List<String> jvm, Path directory) {
-        try {
-            var unpacked = new UnpackedJar(directory.resolve(packed.getFileName()), directory.resolve("keptlog.aot"));
-            boolean fresh = Files.exists(unpacked.cache)
-                    && Files.getLastModifiedTime(unpacked.cache).compareTo(Files.getLastModifiedTime(packed)) > 0;
-            if (!fresh) {
-                Files.createDirectories(directory);
-                Files.deleteIfExists(unpacked.cache);
-                String java = "'" + ServerProcess.java() + "' " + String.join(" ", jvm);
-                Path data = Files.createTempDirectory("keptlog-training-");
-                run(java + " -Djarmode=tools -jar '" + packed + "' extract --force --destination '" + directory + "'");
-                String training = java + " -XX:AOTCacheOutput='" + unpacked.cache
-                        + "' -Dspring.context.exit=onRefresh -jar '" + unpacked.jar
-                        + "' --server.port=0 --keptlog.data-dir='" + data + "'";
-                Shell.Outcome trained = Shell.tryRun("bash", "-c", training);
-                run("rm -rf '" + data + "'");
-                // On a starved machine the stop may take too long and say so by its exit code: the cache is good all
-                // the same.
-                if (!Files.exists(unpacked.cache)) {
-                    throw new IllegalStateException(training + " made no cache: " + trained.output());
-                }
-            }
-            return unpacked;
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
-    }
-
-    private static void run(String command) {
-        Shell.Outcome outcome = Shell.tryRun("bash", "-c", command);
-        if (outcome.exitCode() != 0) {
-            throw new IllegalStateException(command + " failed: " + outcome.output());
-        }
+        return directory;
     }
 }
