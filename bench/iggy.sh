@@ -4,6 +4,7 @@
 #
 #   bench/iggy.sh                        starts target/keptlog.jar
 #   bench/iggy.sh URL USER PASSWORD      a running server, for example a broker of a cluster
+#   bench/iggy.sh build                  only builds and installs the clients
 #
 # Needs cargo, python3 and their packages. What is missing is skipped, and the output says so. The first build of the Rust client takes
 # some minutes; it is kept in target/iggy.
@@ -29,6 +30,8 @@ else
     echo "skipped: the Python client (0.9) was not tried, because it cannot be installed from PyPI."
 fi
 [ ${#newer[@]} -gt 0 ] || [ ${#older[@]} -gt 0 ] || exit 0
+
+[ "${1:-}" != build ] || exit 0
 
 if [ $# -eq 3 ]; then
     server=("$@")

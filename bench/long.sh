@@ -3,7 +3,8 @@
 #
 #   bench/long.sh [MINUTES]     so long for each part that can be as long as you like: histories, the chaos of a cluster, requests nobody thought of (default 30)
 #
-# With the default it takes about two hours. Kills, power cuts, failing syncs and full disks need root; see bench/faults.sh. Goes on after a failure, and
+# With the default it takes about two hours. Kills, power cuts, failing syncs and full disks need root; see bench/faults.sh.
+# The runbooks need JAVA_HOME, and compose.yaml needs Docker. Goes on after a failure, and
 # names at the end what has failed.
 set -uo pipefail
 cd "$(dirname "$0")/.."
@@ -19,6 +20,11 @@ mvn -B -ntp -q -Pquick package -DskipTests || exit 1
 try bench/histories.sh $((minutes * 60))
 try bench/chaos.sh $((minutes * 60)) 3/3/2
 try FUZZ_SECONDS=$((minutes * 60)) bench/contract.sh
+try bench/scale.sh -Dit.test=ManyPartitionsIT
+try bench/compose.sh distribution
+try bench/runbooks.py
+try docker build -t keptlog .
+try bench/compose.sh
 for fault in kills cuts syncs full; do
     try bench/faults.sh "$fault" "$minutes"
 done

@@ -2,10 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures produce and poll over HTTP, side by side in one run, and prints a table of requests a second and their ratios.
 
-    bench/run.sh [--seconds 3] [--rounds 5] [--only TEXT] [--jar JAR] [--baseline OTHER.jar] [--durable-streams BINARY]
+    bench/run.sh [--seconds 3] [--rounds 5] [--only PATTERN] [--jar JAR] [--baseline OTHER.jar] [--durable-streams BINARY] [--netty]
+    bench/run.sh --start [--jar JAR]
 
 The first column is target/keptlog.jar. Beside it run a plain servlet in the same Tomcat, which is the most that this machine and this web server can
 do, and what the options name: another build, and Electric's server (cargo install durable-streams). The table is also written to target/bench.md.
+With --start, it measures the time until the server is ready, and its first seconds under load. A keptlog.aot beside a jar is used as its cache.
 Needs wrk, a JDK 25 and an otherwise idle machine. The load generator takes a part of that machine, so only the ratios mean something.
 """
 import argparse
@@ -50,6 +52,7 @@ class Process:
     def __init__(self, name, command, environment=None):
         self.name = name
         self.port = free_port()
+        self.started = time.monotonic()
         self.directory = tempfile.mkdtemp(dir=os.environ.get("BENCH_DIRECTORY"))
         self.log = open(os.path.join(self.directory, "log"), "wb")
         self.process = subprocess.Popen(
@@ -91,6 +94,8 @@ class Process:
 
 class Keptlog(Process):
     def __init__(self, name, jar, options=()):
+        cache = pathlib.Path(jar).with_name("keptlog.aot")
+        options = [*options, f"-XX:AOTCache={cache}"] if cache.exists() else options
         super().__init__(
             name, [JAVA, "-Xmx1g", *options, "-jar", str(jar), "--server.port={port}", "--keptlog.data-dir={directory}/data"],
             {"KEPTLOG_ROOT_USERNAME": "root", "KEPTLOG_ROOT_PASSWORD": "root-pass-1"})
@@ -130,19 +135,19 @@ class Keptlog(Process):
 
 
 class Plain(Process):
-    """A servlet that only reads the body and returns bytes, in the same Tomcat."""
+    """A servlet that only reads the body and returns bytes, in the same Tomcat, or a handler that does the same on Netty."""
 
-    def __init__(self, jar):
+    def __init__(self, jar, title="plain servlet", source="PlainServlet.java"):
         libraries = tempfile.mkdtemp()
         with zipfile.ZipFile(jar) as packed:
             for name in packed.namelist():
-                if re.search(r"/(tomcat-embed-core|tomcat-annotations-api|jakarta\.annotation-api)-[^/]*\.jar$", name):
+                if re.search(r"/(netty|tomcat-embed-core|tomcat-annotations-api|jakarta\.annotation-api)-[^/]*\.jar$", name):
                     pathlib.Path(libraries, name.rsplit("/", 1)[1]).write_bytes(packed.read(name))
         self.libraries = libraries
         carriers = max(4, 2 * os.cpu_count())
-        super().__init__("plain servlet", [
+        super().__init__(title, [
             JAVA, "-Xmx1g", f"-Djdk.virtualThreadScheduler.parallelism={carriers}", "-cp", libraries + "/*",
-            str(HERE / "PlainServlet.java"), "{port}", "{directory}"])
+            str(HERE / source), "{port}", "{directory}"])
 
     def close(self):
         super().close()
@@ -222,7 +227,7 @@ class Result:
 def measure(loads, connections, seconds, rounds, warm_up):
     """The medians of several rounds, in which the loads take turns."""
     for load in loads.values():
-        load.run(connections, warm_up)
+        load.run(connections, 2 if isinstance(load.server, DurableStreams) else warm_up)
     results = {name: [] for name in loads}
     for turn in range(rounds):
         for name in list(loads)[::1 if turn % 2 else -1]:
@@ -250,21 +255,41 @@ def loads_of(row, servers):
     return loads
 
 
+def measure_start(jar, rounds):
+    seconds = []
+    for turn in range(rounds):
+        with contextlib.closing(Keptlog("Keptlog", jar)) as server:
+            server.await_port()
+            server.call("GET", "/ping", headers={"Authorization": ""})
+            seconds.append(time.monotonic() - server.started)
+            if turn == rounds - 1:
+                load = server.produce(1, 1024, "replicated")
+                first, _, later = (load.run(64, length).rate for length in (10, WARM_UP_SECONDS, 10))
+    print(f"first answer after {statistics.median(seconds):.1f} s, with an empty data directory")
+    print(f"first 10 s: {first:.0f} requests/s, later: {later:.0f}, ratio {first / later:.2f}")
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seconds", type=int, default=3, help="of each measurement")
     parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--only", default="", help="only rows whose name contains this")
+    parser.add_argument("--only", default="", help="only rows whose name matches this")
     parser.add_argument("--jar", default=HERE.parent / "target" / "keptlog.jar")
     parser.add_argument("--baseline", help="another build to compare with")
     parser.add_argument("--durable-streams", help="its binary, durable-streams-server")
+    parser.add_argument("--netty", action="store_true", help="also a plain Netty handler")
+    parser.add_argument("--start", action="store_true", help="only the start and the first seconds")
     options = parser.parse_args()
+    if options.start:
+        measure_start(options.jar, options.rounds)
+        return
     table = ["| what | server | requests/s | p99 ms | processor µs a request | Keptlog : this |", "|---|---|---|---|---|---|"]
     print("\n".join(table))
     with contextlib.ExitStack() as stack:
         servers = [Keptlog("Keptlog", options.jar)]
         stack.callback(servers[0].close)
         for make in (options.baseline and (lambda: Keptlog("baseline", options.baseline)), lambda: Plain(options.jar),
+                     options.netty and (lambda: Plain(options.jar, "plain Netty", "PlainNetty.java")),
                      options.durable_streams and (lambda: DurableStreams(options.durable_streams))):
             if make:
                 servers.append(make())
@@ -274,11 +299,12 @@ def main():
         warm = set()
         for row in ROWS:
             name = f"{row[0]} {row[1]} × {1024 if row[:2] == ('produce', 1) else MESSAGE_BYTES} B, {row[2]}, {row[3]} connections"
-            if options.only not in name:
+            if not re.search(options.only, name):
                 continue
             # The JVM compiles each kind of request anew.
-            results = measure(loads_of(row, servers), row[3], options.seconds, options.rounds, 2 if row[:3] in warm else WARM_UP_SECONDS)
-            warm.add(row[:3])
+            path = (row[0], row[1] > 1)
+            results = measure(loads_of(row, servers), row[3], options.seconds, options.rounds, 5 if path in warm else WARM_UP_SECONDS)
+            warm.add(path)
             for server, r in results.items():
                 ratio = results["Keptlog"].rate / r.rate
                 table.append(f"| {name} | {server} | {r.rate:.0f} | {r.p99_ms:.1f} | {r.cpu_us:.0f} | {ratio:.2f} |")
