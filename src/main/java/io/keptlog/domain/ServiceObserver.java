@@ -12,10 +12,10 @@ public interface ServiceObserver {
      *
      * @param messages 0 if all of them had already been stored
      */
-    default void produced(Durability reached, int messages, long bytes, long nanos) {}
+    default void produced(Durability reached, long messages, long bytes, long nanos) {}
 
     /** A batch was appended and is not waited for ({@code ack=none}). */
-    default void dispatched(int messages, long bytes) {}
+    default void dispatched(long messages, long bytes) {}
 
     default void polled(int messages) {}
 

@@ -274,7 +274,7 @@ class ProduceHandler {
             if (last == null) {
                 baseOffset = pending.baseOffset();
             }
-            last = pending;
+            last = last == null ? pending : pending.after(last);
             if (!waits) {
                 produce.begin(pending);
             }

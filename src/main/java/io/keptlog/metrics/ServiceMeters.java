@@ -96,20 +96,20 @@ public final class ServiceMeters implements ServiceObserver {
     }
 
     @Override
-    public void produced(Durability reached, int messages, long bytes, long nanos) {
+    public void produced(Durability reached, long messages, long bytes, long nanos) {
         Produced meters = Objects.requireNonNull(produced.get(reached));
         meters.latency().record(nanos, TimeUnit.NANOSECONDS);
         DistributionSummary pulsar = pulsarLatency;
         if (pulsar != null) {
             pulsar.record(nanos / NANOS_PER_MILLI);
         }
-        meters.messages().increment(messages);
+        meters.messages().increment((double) messages);
         meters.bytes().increment((double) bytes);
     }
 
     @Override
-    public void dispatched(int messages, long bytes) {
-        dispatched.messages().increment(messages);
+    public void dispatched(long messages, long bytes) {
+        dispatched.messages().increment((double) messages);
         dispatched.bytes().increment((double) bytes);
     }
 

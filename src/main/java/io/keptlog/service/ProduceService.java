@@ -148,10 +148,7 @@ public final class ProduceService {
         }
         int partitions = topic.partitions().size();
         if (partitions == 0) {
-            throw new KeptlogException(
-                    ErrorCode.PARTITION_NOT_FOUND,
-                    "Topic " + topic.id() + " of stream " + topic.streamId() + " has no partitions.",
-                    "partition_id");
+            throw new KeptlogException(ErrorCode.PARTITION_NOT_FOUND, "The topic has no partitions.", "partition_id");
         }
         long topicKey = ((long) topic.streamId() << 32) | topic.id();
         int number = partitioning instanceof Partitioning.MessagesKey key
@@ -166,7 +163,12 @@ public final class ProduceService {
      * @param messages how many of them were not stored before
      * @param bytes their stored size
      */
-    public record Pending(Route route, Appended appended, int messages, long bytes, long startNanos) {
+    public record Pending(Route route, Appended appended, long messages, long bytes, long startNanos) {
+        /** Also counts the earlier batches of the same request, which are acknowledged together with this one. */
+        public Pending after(Pending earlier) {
+            return new Pending(route, appended, earlier.messages + messages, earlier.bytes + bytes, startNanos);
+        }
+
         public long baseOffset() {
             return appended.baseOffset();
         }

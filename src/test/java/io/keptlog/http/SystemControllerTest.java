@@ -12,6 +12,7 @@ import io.keptlog.service.SnapshotService;
 import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
+import io.micrometer.core.instrument.MeterRegistry;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -90,6 +91,18 @@ class SystemControllerTest {
             assertThat(history.at(values)).as(values).hasSameSizeAs(history.at("/times"));
         }
         root.get("/stats/history?after=4294967295").has("/times", List.of());
+    }
+
+    @Test
+    void everyLineOfALongRequestCountsAsProduced(@Autowired MeterRegistry meters) {
+        var produced = meters.get("keptlog.produced.messages")
+                .tag("durability", "persisted")
+                .counter();
+        String topic = root.newTopic(1, "durability", "persisted");
+        double before = produced.count();
+        root.ndjson(topic, 0, "a\n".repeat(2500).getBytes(StandardCharsets.UTF_8))
+                .expect(201);
+        assertThat(produced.count() - before).isEqualTo(2500);
     }
 
     @Test
