@@ -47,7 +47,7 @@ final class CatalogLookup {
         if (found == null) {
             throw new KeptlogException(
                     missing == Missing.PLAIN ? ErrorCode.NOT_FOUND : ErrorCode.TOPIC_ID_NOT_FOUND,
-                    "Topic " + text(topic) + " not found in stream " + parent.id() + ".",
+                    "Topic " + text(topic) + " not found in stream " + text(stream) + ".",
                     "topic_id");
         }
         return found;
@@ -63,8 +63,8 @@ final class CatalogLookup {
         if (partitionId < 0 || partitionId >= topic.partitions().size()) {
             throw new KeptlogException(
                     ErrorCode.PARTITION_NOT_FOUND,
-                    "Partition " + partitionId + " not found in topic " + topic.id() + " of stream " + topic.streamId()
-                            + ", which has " + topic.partitions().size() + " partitions.",
+                    "Partition " + partitionId + " not found in this topic, which has "
+                            + topic.partitions().size() + " partitions.",
                     "partition_id");
         }
         return topic.spec(topic.partitions().get((int) partitionId));
@@ -111,7 +111,7 @@ final class CatalogLookup {
                             : group instanceof Identifier.Numeric
                                     ? ErrorCode.CONSUMER_GROUP_ID_NOT_FOUND
                                     : ErrorCode.CONSUMER_GROUP_NAME_NOT_FOUND,
-                    "Consumer group " + text(group) + " not found in topic " + topic.id() + ".",
+                    "Consumer group " + text(group) + " not found in this topic.",
                     "group_id");
         }
         return found;

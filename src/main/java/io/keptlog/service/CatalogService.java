@@ -177,7 +177,7 @@ public final class CatalogService {
         if (other != null && other.id() != ownId) {
             throw new KeptlogException(
                     ErrorCode.TOPIC_NAME_ALREADY_EXISTS,
-                    "Topic with name \"" + name + "\" already exists in stream " + stream.id() + ".",
+                    "Topic with name \"" + name + "\" already exists in this stream.",
                     "name");
         }
     }
@@ -223,8 +223,7 @@ public final class CatalogService {
             if (count > current.partitions().size()) {
                 throw new KeptlogException(
                         ErrorCode.INVALID_PARTITIONS_COUNT,
-                        "Topic " + current.id() + " has only "
-                                + current.partitions().size() + " partitions.",
+                        "The topic has only " + current.partitions().size() + " partitions.",
                         "partitions_count");
             }
             return new CatalogChange.PartitionsRemoved(current.streamId(), current.id(), (int) count);
@@ -236,7 +235,7 @@ public final class CatalogService {
         if (topic.options().hasFixedPartitions()) {
             throw new KeptlogException(
                     ErrorCode.PARTITION_RESIZE_DISABLED,
-                    "Topic " + topic.id() + " was created with partition_resize_policy=fixed, so its "
+                    "The topic was created with partition_resize_policy=fixed, so its "
                             + topic.partitions().size() + " partitions cannot become more or fewer.",
                     "partitions_count");
         }

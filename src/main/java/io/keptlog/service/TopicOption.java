@@ -224,7 +224,12 @@ public enum TopicOption {
         if (option == null) {
             throw key.equals("enforce_fsync")
                     ? OptionsBlock.unsupported(key, "Use durability and consumer_offset_durability instead.")
-                    : OptionsBlock.unsupported(key, "");
+                    : OptionsBlock.unsupported(
+                            key,
+                            Arrays.stream(values())
+                                    .filter(o -> creation || o.updatable)
+                                    .map(o -> o.key)
+                                    .collect(Collectors.joining(", ", "Allowed: ", ".")));
         }
         if (!creation && !option.updatable) {
             throw OptionsBlock.unsupported(key, "It can only be set when the topic is created.");

@@ -3,6 +3,7 @@ package io.keptlog.service;
 
 import static io.keptlog.service.ServiceFixture.settings;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.ErrorCode;
@@ -146,6 +147,11 @@ class TopicOptionTest {
     @ValueSource(strings = {"enforce_fsync", "durabilty", "Durability", "replication_factors", "ensemble_size"})
     void unknownKeysAreRefused(String key) {
         refused(() -> create(Map.of("durability", "persisted", key, "1")), ErrorCode.UNSUPPORTED_OPTION_KEY, key);
+    }
+
+    @Test
+    void anUnknownKeyIsAnsweredWithTheKnownOnes() {
+        assertThatThrownBy(() -> create(Map.of("retention.ms", "1"))).hasMessageContaining("message_expiry");
     }
 
     @Test
