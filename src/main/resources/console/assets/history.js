@@ -2,7 +2,7 @@
 // The server's figures of the last hour. The server keeps them; only what is new is asked for again.
 import {get} from './api.js';
 
-export const HOUR_SECONDS = 3_600;
+const HOUR_SECONDS = 3_600;
 const MICROS = 1e-6;
 
 let points = [];

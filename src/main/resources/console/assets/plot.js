@@ -1,9 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // Plots of the last hour, drawn by uPlot in the colours of the theme.
 import {h} from './dom.js';
-import {HOUR_SECONDS} from './history.js';
 
 const HEIGHT = 160;
+/** A server that has just started shows these minutes instead of a nearly empty hour. */
+const SPAN_MIN_SECONDS = 300;
+/** Labels have no seconds, so the grid must not be finer than a minute. */
+const TIME_STEPS = [60, 120, 300, 600, 900, 1800, 3600];
+
+/** The indexes of values without a neighbour. No line reaches them, so they are drawn as dots. */
+const isolated = (values) => values.flatMap((value, i) => (value !== null && (values[i - 1] ?? values[i + 1] ?? null) === null ? [i] : []));
 
 const clock = (seconds) => new Date(seconds * 1000).toISOString().slice(11, 16);
 
@@ -59,18 +65,18 @@ export function plot(uPlot, {title, note, series, format, steps, least}) {
           x: {
             range: () => {
               const end = data[0].at(-1) ?? Date.now() / 1000;
-              return [end - HOUR_SECONDS, end];
+              return [Math.min(data[0][0] ?? end, end - SPAN_MIN_SECONDS), end];
             },
           },
           y: {range: (_, low, high) => [0, Math.max((high ?? 0) * 1.15, least)]},
         },
         axes: [
-          {...axis, size: 26, space: 70, values: (_, ticks) => ticks.map(clock)},
+          {...axis, size: 26, space: 70, incrs: TIME_STEPS, values: (_, ticks) => ticks.map(clock)},
           {...axis, size: 72, space: 34, incrs: steps, values: (_, ticks) => ticks.map(format)},
         ],
         series: [
           {},
-          ...series.map((s) => ({label: s.name, stroke: colour(s.tone), width: 1.5, fill: series.length === 1 ? colour(`${s.tone}-area`) : undefined, points: {show: false}, spanGaps: false})),
+          ...series.map((s) => ({label: s.name, stroke: colour(s.tone), width: 1.5, fill: series.length === 1 ? colour(`${s.tone}-area`) : undefined, points: {show: false, size: 5, fill: colour(s.tone), filter: (u, i) => isolated(u.data[i])}, spanGaps: false})),
         ],
         hooks: {setCursor: [(u) => tell(u.cursor.idx)]},
       },

@@ -86,7 +86,7 @@ function controls(frame, wish, show) {
     h(
       'div',
       {class: 'row'},
-      h('div', {class: 'field wide'}, h('label', {htmlFor: 'search'}, 'Search'), input('search', {id: 'search', type: 'search', placeholder: 'Text in payloads and headers', value: wish.search})),
+      h('div', {class: 'field wide'}, h('label', {htmlFor: 'search'}, 'Search'), input('search', {id: 'search', type: 'search', placeholder: 'Payload, header', value: wish.search})),
       field('Partition', select('partition', [['all', 'All partitions'], ...partitionOptions(frame.topic)], wish.partition)),
       field('Start at', from),
       offset,

@@ -49,7 +49,7 @@ function showTiles(tiles, last) {
     tiles,
     tile('Produced', `${format.rate(last.produced)}/s`, `messages, ${format.bytes(last.producedBytes)}/s`),
     tile('Consumed', `${format.rate(last.polled)}/s`, 'messages'),
-    tile('Acknowledgement latency', format.latency(ack), ack === null ? 'nothing was produced' : `p99, ${durability}`),
+    tile('Acknowledgement latency', format.latency(ack), ack === null ? 'no writes right now' : `p99, ${durability}`),
     tile('At risk', format.plural(last.atRiskMessages, 'message'), last.atRiskMessages === 0 ? 'all data is on disk' : `${format.bytes(last.atRiskBytes)} not on disk yet`),
   );
 }

@@ -29,13 +29,13 @@ function options(frame, again) {
   const text = (key, option) => [AS_TEXT[key]?.(option.value) ?? option.value, !option.explicit && h('span', {class: 'quiet'}, ' (default)')];
   return card(
     'Settings',
+    h('div', {class: 'actions'}, button('Edit', () => edit(frame, again)), button('Add partitions', () => addPartitions(frame, again))),
     facts([
       ['Topic ID', String(topic.id)],
       ['Created', format.time(topic.created_at)],
       ['Partitions', format.count(topic.partitions_count)],
       ...Object.entries(topic.options).map(([key, option]) => [TOPIC_OPTIONS[key]?.label ?? capitalized(spaced(key)), text(key, option)]),
     ]),
-    h('div', {class: 'actions'}, button('Edit', () => edit(frame, again)), button('Add partitions', () => addPartitions(frame, again))),
   );
 }
 

@@ -7,6 +7,7 @@ import io.keptlog.system.browser.Browser.Axe;
 import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -146,5 +147,39 @@ class ConsoleLooksIT extends ConsoleFixture {
         browser.button("dialog", "Delete");
         browser.awaitText("dialog [role=alert]", "The name doesn’t match.");
         axe.requireNoSeriousFault("delete " + scheme);
+    }
+
+    @Test
+    void theMainButtonOfAPageIsVisibleWithoutScrolling() {
+        String topic = topicWith("buttons", 1);
+        browser.window(1280, 850);
+        logIn();
+        for (String page : List.of("/produce", "/settings")) {
+            browser.page(topic + page);
+            assertThat(
+                            browser.run(
+                                    "return document.querySelector('.card .actions button').getBoundingClientRect().bottom <= innerHeight"))
+                    .as(page)
+                    .isEqualTo(true);
+        }
+    }
+
+    @Test
+    void aPlotShowsASingleValueOfAServerThatHasJustStarted() {
+        browser.run(
+                """
+                import('./assets/plot.js').then(async ({library, plot}) => {
+                  const uPlot = await library();
+                  const remembered = function (...all) { return window.chart = new uPlot(...all); };
+                  const one = plot(remembered, {title: '', note: '', least: 1, format: String, series: [{name: '', tone: 'one', value: (s) => s.value}]});
+                  document.body.append(one.figure);
+                  one.update([null, 7, null, 1, 2].map((value, i) => ({time: 9000 + 5 * i, value})));
+                });
+                """);
+        browser.awaitTrue("return window.chart?.status === 1");
+        assertThat(browser.run("return chart.scales.x.max - chart.scales.x.min"))
+                .isEqualTo(300L);
+        assertThat(browser.run("return chart.series[1].points.filter(chart, 1)"))
+                .isEqualTo(List.of(1L));
     }
 }
