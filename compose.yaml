@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# One node: docker compose up. Set KEPTLOG_ROOT_USERNAME and KEPTLOG_ROOT_PASSWORD before the first start.
+# One node: docker compose up keptlog. Set KEPTLOG_ROOT_USERNAME and KEPTLOG_ROOT_PASSWORD before the first start.
 services:
   keptlog:
     build: .
