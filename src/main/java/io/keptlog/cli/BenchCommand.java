@@ -6,6 +6,9 @@ import io.keptlog.cli.BenchLoad.Tally;
 import io.keptlog.cli.BenchLoad.Workload;
 import io.keptlog.cli.BenchReport.Measurement;
 import io.keptlog.cli.Output.Progress;
+import io.keptlog.cli.SharedOptions.Levels;
+import io.keptlog.cli.SharedOptions.OutputOption;
+import io.keptlog.cli.SharedOptions.OutputOption.Format;
 import io.keptlog.cli.SharedOptions.ServerOptions;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -43,54 +46,97 @@ final class BenchCommand implements Callable<Integer> {
 
     @Option(
             names = "--workload",
+            paramLabel = "KIND",
             defaultValue = "produce",
             description = "produce, poll or end-to-end. Default: ${DEFAULT-VALUE}.")
     private String workload = "produce";
 
     @Option(
             names = "--durability",
+            paramLabel = "LEVEL",
             split = ",",
+            completionCandidates = Levels.class,
             defaultValue = "replicated,persisted",
             description = "Durability levels to measure, one after the other. Default: ${DEFAULT-VALUE}.")
     private List<String> durabilities = List.of();
 
     @Option(
             names = "--ack",
+            paramLabel = "MODE",
             defaultValue = "replicated",
             description = "replicated: wait for the durability level. none: do not wait. Default: ${DEFAULT-VALUE}.")
     private String ack = "replicated";
 
-    @Option(names = "--connections", defaultValue = "16", description = "Connections. Default: ${DEFAULT-VALUE}.")
+    @Option(
+            names = "--connections",
+            paramLabel = "N",
+            defaultValue = "16",
+            description = "Connections. Default: ${DEFAULT-VALUE}.")
     private int connections;
 
-    @Option(names = "--batch", defaultValue = "1", description = "Messages per request. Default: ${DEFAULT-VALUE}.")
+    @Option(
+            names = "--batch",
+            paramLabel = "N",
+            defaultValue = "1",
+            description = "Messages per request. Default: ${DEFAULT-VALUE}.")
     private int batch;
 
-    @Option(names = "--size", defaultValue = "1024", description = "Bytes per message. Default: ${DEFAULT-VALUE}.")
+    @Option(
+            names = "--size",
+            paramLabel = "BYTES",
+            defaultValue = "1024",
+            description = "Bytes per message. Default: ${DEFAULT-VALUE}.")
     private int payloadBytes;
 
-    @Option(names = "--partitions", defaultValue = "1", description = "Partitions. Default: ${DEFAULT-VALUE}.")
+    @Option(
+            names = "--partitions",
+            paramLabel = "N",
+            defaultValue = "1",
+            description = "Partitions. Default: ${DEFAULT-VALUE}.")
     private int partitions;
 
     @Option(
             names = "--rate",
+            paramLabel = "N",
             defaultValue = "0",
             description =
                     "Requests per second over all connections; latency then counts from the time when a request was"
                             + " due. 0: each connection sends its next request after the response.")
     private double rate;
 
-    @Option(names = "--duration", defaultValue = "10", description = "Seconds per level. Default: ${DEFAULT-VALUE}.")
+    @Option(
+            names = "--duration",
+            paramLabel = "SECONDS",
+            defaultValue = "10",
+            description = "Seconds per level. Default: ${DEFAULT-VALUE}.")
     private double seconds;
 
-    @Option(names = "--count", defaultValue = "0", description = "Maximum number of requests per level. 0: no limit.")
+    @Option(
+            names = "--count",
+            paramLabel = "N",
+            defaultValue = "0",
+            description = "Maximum number of requests per level. 0: no limit.")
     private long count;
 
-    @Option(names = "--warm-up", defaultValue = "5", description = "Seconds per level. Default: ${DEFAULT-VALUE}.")
+    @Option(
+            names = "--warm-up",
+            paramLabel = "SECONDS",
+            defaultValue = "5",
+            description = "Seconds of warm-up per level. Default: ${DEFAULT-VALUE}.")
     private double warmUpSeconds;
 
-    @Option(names = "--json", description = "Also append each result to this file as one line of JSON.")
+    @Option(
+            names = "--json",
+            paramLabel = "FILE",
+            description = "Also append each result to this file as one line of JSON.")
     private @Nullable Path json;
+
+    /** Not the shared option, because --json takes a file here. */
+    @Option(
+            names = {"-o", "--output"},
+            paramLabel = "FORMAT",
+            description = "text (default), or json for one line per level.")
+    private Format format = Format.text;
 
     @Option(names = "--keep", description = "Do not delete the stream.")
     private boolean keep;
@@ -110,7 +156,7 @@ final class BenchCommand implements Callable<Integer> {
                     .map(level -> new Plan(kind, level, ack, connections, batch, payloadBytes, partitions, rate))
                     .toList();
         } catch (IllegalArgumentException e) {
-            return refuse(e.getMessage());
+            return refuse(Output.reason(e));
         }
         StandardOutput.interruptWhenClosed();
         String stream = "keptlog-bench-" + UUID.randomUUID();
@@ -120,30 +166,32 @@ final class BenchCommand implements Callable<Integer> {
                 return measure(client, ServerClient.path("streams", stream), plans, warmUp, length);
             } finally {
                 if (keep) {
-                    System.out.println("Kept the stream " + stream + ".");
+                    System.err.println("Kept the stream " + stream + ".");
                 } else {
                     client.delete(ServerClient.path("streams", stream));
                 }
             }
         } catch (IOException e) {
-            return refuse(e.getMessage());
+            return refuse(Output.reason(e));
         }
     }
 
     @Command(description = "Compares two files of results: prints the measurements that are in both, and their ratios.")
     int compare(
             @Parameters(paramLabel = "BEFORE", description = "File written by --json.") Path before,
-            @Parameters(paramLabel = "AFTER", description = "File written by --json.") Path after) {
+            @Parameters(paramLabel = "AFTER", description = "File written by --json.") Path after,
+            @Mixin OutputOption output) {
         try {
-            List<String> lines = BenchReport.compare(BenchReport.read(before), BenchReport.read(after));
+            List<Measurement> first = BenchReport.read(before);
+            List<Measurement> second = BenchReport.read(after);
+            List<String> lines = BenchReport.compare(first, second);
             if (lines.isEmpty()) {
                 return Output.refuse("Can't compare", "the files have no measurement in common", NOT_MEASURED);
             }
-            System.out.println(BenchReport.HEAD);
-            lines.forEach(System.out::println);
+            output.print(BenchReport.pairs(first, second), BenchReport.HEAD + "\n" + String.join("\n", lines));
             return MEASURED;
         } catch (IOException e) {
-            return Output.refuse("Can't compare", String.valueOf(e.getMessage()), NOT_MEASURED);
+            return Output.refuse("Can't compare", Output.reason(e), NOT_MEASURED);
         }
     }
 
@@ -167,14 +215,20 @@ final class BenchCommand implements Callable<Integer> {
                 run(client, stream, plan, "warm-up " + plan.durability(), 0, warmUp);
             }
         }
-        System.out.println(BenchReport.HEAD);
+        if (format == Format.text) {
+            System.out.println(BenchReport.HEAD);
+        }
         boolean failed = false;
         for (Plan plan : plans) {
             String label = plan.workload() + " " + plan.durability();
             Measurement measured = run(client, stream, plan, label, count, length);
-            System.out.println(BenchReport.row(measured));
-            measured.failures()
-                    .forEach((kind, times) -> System.out.println("  failed: " + kind + ", " + times + " times"));
+            if (format == Format.json) {
+                System.out.println(Output.json(measured));
+            } else {
+                System.out.println(BenchReport.row(measured));
+                measured.failures()
+                        .forEach((kind, times) -> System.out.println("  failed: " + kind + ", " + times + " times"));
+            }
             failed |= !measured.failures().isEmpty();
             if (json != null) {
                 Files.writeString(

@@ -65,22 +65,35 @@ final class BenchReport {
     /** For each load that is in both lists: both rows and the ratios of throughput and latency. */
     static List<String> compare(List<Measurement> before, List<Measurement> after) {
         List<String> lines = new ArrayList<>();
+        for (Pair pair : pairs(before, after)) {
+            lines.add(row(pair.before()));
+            lines.add(row(pair.after()));
+            lines.add(String.format(
+                    Locale.ROOT,
+                    "  throughput × %.2f, p50 × %.2f, p99 × %.2f",
+                    pair.throughputRatio(),
+                    pair.p50Ratio(),
+                    pair.p99Ratio()));
+        }
+        return lines;
+    }
+
+    record Pair(Measurement before, Measurement after, double throughputRatio, double p50Ratio, double p99Ratio) {}
+
+    static List<Pair> pairs(List<Measurement> before, List<Measurement> after) {
+        List<Pair> pairs = new ArrayList<>();
         for (Measurement now : after) {
             before.stream()
                     .filter(then -> then.plan().equals(now.plan()))
                     .findFirst()
-                    .ifPresent(then -> {
-                        lines.add(row(then));
-                        lines.add(row(now));
-                        lines.add(String.format(
-                                Locale.ROOT,
-                                "  throughput × %.2f, p50 × %.2f, p99 × %.2f",
-                                now.requestsPerSecond() / then.requestsPerSecond(),
-                                ratio(now.latency().p50(), then.latency().p50()),
-                                ratio(now.latency().p99(), then.latency().p99())));
-                    });
+                    .ifPresent(then -> pairs.add(new Pair(
+                            then,
+                            now,
+                            now.requestsPerSecond() / then.requestsPerSecond(),
+                            ratio(now.latency().p50(), then.latency().p50()),
+                            ratio(now.latency().p99(), then.latency().p99()))));
         }
-        return lines;
+        return pairs;
     }
 
     private static double ratio(long now, long then) {

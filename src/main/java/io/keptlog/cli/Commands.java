@@ -4,6 +4,7 @@ package io.keptlog.cli;
 import io.keptlog.cli.ServerClient.ServerRefused;
 import io.keptlog.cli.SharedOptions.ServerCommand;
 import java.io.IOException;
+import java.io.PrintWriter;
 import java.io.UncheckedIOException;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -13,7 +14,10 @@ import java.util.Set;
 import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ScopeType;
+import picocli.CommandLine.UnmatchedArgumentException;
 
 /** The commands of the jar. Without a command the jar starts the server and passes all arguments to Spring. */
 @Command(
@@ -65,6 +69,9 @@ public final class Commands {
             StandardOutput.install();
             // Most commands log nothing, so they do not load the library.
             System.setProperty("logback.configurationFile", "logback-commands.xml");
+            // No option needs these types or Groovy, and picocli would look for all of them.
+            System.setProperty("picocli.converters.excludes", "java.sql.*,java.time.*");
+            System.setProperty("picocli.disable.closures", "true");
             System.exit(run(arguments).orElseThrow());
         }
     }
@@ -78,6 +85,10 @@ public final class Commands {
         if (isServer(arguments)) {
             return OptionalInt.empty();
         }
+        if (arguments[0].equals("help") || arguments[0].equals("version")) {
+            return run(Stream.concat(Stream.of(arguments).skip(1), Stream.of("--" + arguments[0]))
+                    .toArray(String[]::new));
+        }
         if (arguments[0].startsWith("-")
                 && !HELP_OPTIONS.contains(arguments[0])
                 && !VERSION_OPTIONS.contains(arguments[0])) {
@@ -85,9 +96,9 @@ public final class Commands {
                     .filter(argument -> !isSetting(argument))
                     .findFirst()
                     .orElseThrow();
-            System.err.println(
-                    "Unknown argument '" + unknown + "'. Settings of the server look like --server.port=3000 (see"
-                            + " docs/operating.md). 'keptlog --help' lists the commands.");
+            System.err.println("Unknown argument '" + unknown
+                    + "'. Options come after the command, as in 'keptlog stream list -o json'."
+                    + " Settings of the server look like --server.port=3000. 'keptlog --help' lists the commands.");
             return OptionalInt.of(CommandLine.ExitCode.USAGE);
         }
         // For an unknown command picocli suggests similar ones.
@@ -113,10 +124,8 @@ public final class Commands {
         var commands = new CommandLine(new Commands());
         subcommands.forEach(commands::addSubcommand);
         String version = Commands.class.getPackage().getImplementationVersion();
-        String line = "keptlog " + (version == null ? "unpackaged" : version);
-        commands.getCommandSpec().version(line);
-        commands.getSubcommands().values().forEach(command -> command.getCommandSpec()
-                .version(line));
+        configure(commands, "keptlog " + (version == null ? "unpackaged" : version));
+        commands.setParameterExceptionHandler((mistake, arguments) -> misused(mistake));
         commands.setExecutionStrategy(parsed -> {
             try {
                 return new CommandLine.RunLast().execute(parsed);
@@ -136,12 +145,40 @@ public final class Commands {
         });
     }
 
+    private static void configure(CommandLine command, String version) {
+        command.getCommandSpec()
+                .version(version)
+                .usageMessage()
+                .abbreviateSynopsis(true)
+                .sortOptions(false);
+        command.getSubcommands().values().forEach(subcommand -> configure(subcommand, version));
+    }
+
+    /** Prints the mistake without the whole help, which would push it off the screen. */
+    private static int misused(ParameterException mistake) {
+        CommandLine command = mistake.getCommandLine();
+        CommandSpec spec = command.getCommandSpec();
+        PrintWriter err = command.getErr();
+        if (mistake instanceof UnmatchedArgumentException unknown
+                && !unknown.isUnknownOption()
+                && !unknown.getUnmatched().isEmpty()) {
+            err.println((spec.subcommands().isEmpty() ? "Unexpected argument '" : "Unknown command '")
+                    + unknown.getUnmatched().getFirst() + "'.");
+        } else {
+            err.println(mistake.getMessage());
+        }
+        UnmatchedArgumentException.printSuggestions(mistake, err);
+        err.println("Usage: " + command.getHelp().synopsis(0).strip());
+        err.println("See '" + spec.qualifiedName() + " --help'.");
+        return CommandLine.ExitCode.USAGE;
+    }
+
     /** Prints in one line why a command has failed, and returns its exit code. */
     private static int failed(Exception failure) {
         if (StandardOutput.isClosed()) {
             return StandardOutput.CLOSED;
         }
-        System.err.println(failure.getMessage() == null ? failure.toString() : failure.getMessage());
+        System.err.println(Output.reason(failure));
         return failure instanceof ServerRefused || failure instanceof UncheckedIOException
                 ? ServerCommand.REFUSED
                 : ServerCommand.NO_ANSWER;

@@ -5,31 +5,44 @@ import io.keptlog.cli.SharedOptions.ServerOptions;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
-import picocli.CommandLine.Model.PositionalParamSpec;
 import picocli.CommandLine.Parameters;
 import tools.jackson.databind.JsonNode;
 
 /** The scripts call this program again for each completion, because only it can ask the server for names. */
 @Command(
         name = "completion",
-        description = "Prints completion for a shell, also of the names of streams and topics.",
-        footer = {"Bash and zsh: source <(keptlog completion bash)", "Fish: keptlog completion fish | source"})
+        description = "Prints a shell script that completes commands, options, and the names of streams and topics.",
+        footer = {
+            "Bash: source <(keptlog completion bash)",
+            "Zsh:  source <(keptlog completion zsh)",
+            "Fish: keptlog completion fish | source"
+        })
 final class CompletionCommand implements Callable<Integer> {
     enum Shell {
         bash(
                 """
                 _keptlog() {
-                    local IFS=$'\\n'
-                    COMPREPLY=($(keptlog complete -- "${COMP_WORDS[@]:1:COMP_CWORD}" 2> /dev/null))
+                    local word last words=()
+                    # COMP_WORDS would split URLs and keep quotes. The dot keeps an empty last word.
+                    while IFS= read -r word; do words+=("$word"); done < <(xargs printf '%s\\n' <<< "${COMP_LINE:0:COMP_POINT}." 2> /dev/null)
+                    COMPREPLY=()
+                    last=${words[${#words[@]}-1]}
+                    [[ $last = *. ]] || return
+                    last=${last%.}
+                    while IFS= read -r word; do
+                        # Bash replaces only the part after the last = or colon.
+                        printf -v word %q "${word#"${last%"${last##*[=:]}"}"}"
+                        COMPREPLY+=("$word")
+                    done < <(keptlog complete -- "${words[@]:1:${#words[@]}-2}" "$last" 2> /dev/null)
                 }
                 complete -o default -F _keptlog keptlog
                 """),
@@ -38,14 +51,19 @@ final class CompletionCommand implements Callable<Integer> {
                 #compdef keptlog
                 _keptlog() {
                     local -a found
-                    found=("${(@f)$(keptlog complete -- "${(@)words[2,CURRENT]}" 2> /dev/null)}")
+                    found=("${(@f)$(keptlog complete -- "${(@Q)words[2,CURRENT]}" 2> /dev/null)}")
                     if [[ -n "$found" ]]; then compadd -a found; else _files; fi
                 }
+                (( $+functions[compdef] )) || { autoload -Uz compinit && compinit; }
                 if [[ "$funcstack[1]" = _keptlog ]]; then _keptlog; else compdef _keptlog keptlog; fi
                 """),
         fish(
                 """
-                complete -c keptlog -a '(keptlog complete -- (commandline -opc)[2..] (commandline -ct) 2> /dev/null)'
+                function __keptlog
+                    set -l found (keptlog complete -- (commandline -opc)[2..] (commandline -ct) 2> /dev/null)
+                    if set -q found[1]; printf '%s\\n' $found; else; __fish_complete_path (commandline -ct); end
+                end
+                complete -c keptlog -f -a '(__keptlog)'
                 """);
 
         private final String script;
@@ -80,13 +98,13 @@ final class CompletionCommand implements Callable<Integer> {
         @Override
         public Integer call() {
             String begun = words.isEmpty() ? "" : words.getLast();
-            candidates(words.subList(0, Math.max(0, words.size() - 1)), begun.startsWith("-"))
+            candidates(words.subList(0, Math.max(0, words.size() - 1)), begun)
                     .filter(candidate -> candidate.startsWith(begun))
                     .forEach(System.out::println);
             return 0;
         }
 
-        private Stream<String> candidates(List<String> before, boolean isOption) {
+        private Stream<String> candidates(List<String> before, String begun) {
             CommandSpec command = Commands.commands().getCommandSpec();
             List<String> parameters = new ArrayList<>();
             OptionSpec waiting = null;
@@ -103,9 +121,16 @@ final class CompletionCommand implements Callable<Integer> {
                 }
             }
             if (waiting != null) {
-                return listed(waiting.completionCandidates());
+                return values(waiting, parameters);
             }
-            if (isOption) {
+            if (begun.startsWith("-") && begun.contains("=")) {
+                String name = begun.substring(0, begun.indexOf('='));
+                OptionSpec option = command.findOption(name);
+                return option == null
+                        ? Stream.empty()
+                        : values(option, parameters).map(value -> name + "=" + value);
+            }
+            if (begun.startsWith("-")) {
                 return command.options().stream()
                         .filter(option -> !option.hidden())
                         .map(OptionSpec::longestName);
@@ -114,7 +139,8 @@ final class CompletionCommand implements Callable<Integer> {
                 return command.subcommands().entrySet().stream()
                         .filter(one ->
                                 !one.getValue().getCommandSpec().usageMessage().hidden())
-                        .map(Map.Entry::getKey);
+                        .map(one -> one.getValue().getCommandName())
+                        .distinct();
             }
             return command.positionalParameters().stream()
                     .filter(parameter -> parameter.index().contains(parameters.size()))
@@ -131,7 +157,7 @@ final class CompletionCommand implements Callable<Integer> {
             return all.stream();
         }
 
-        private Stream<String> values(PositionalParamSpec parameter, List<String> parameters) {
+        private Stream<String> values(ArgSpec parameter, List<String> parameters) {
             try {
                 return switch (parameter.paramLabel()) {
                     case "STREAM" -> names("/streams", "name");
@@ -141,14 +167,12 @@ final class CompletionCommand implements Callable<Integer> {
                     default -> listed(parameter.completionCandidates());
                 };
             } catch (IOException e) {
-                return Stream.empty();
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
+                // A message would garble the line that is being typed.
                 return Stream.empty();
             }
         }
 
-        private Stream<String> names(String path, String member) throws IOException, InterruptedException {
+        private Stream<String> names(String path, String member) throws IOException {
             var connection = new Connection();
             new CommandLine(connection)
                     .setUnmatchedArgumentsAllowed(true)

@@ -47,6 +47,7 @@ final class ConsumeCommand extends ServerCommand {
 
     @Option(
             names = "--batch",
+            paramLabel = "N",
             defaultValue = "1000",
             description = "Store the offset after this many messages. Default: ${DEFAULT-VALUE}.")
     private int batch;

@@ -2,6 +2,7 @@
 package io.keptlog.cli;
 
 import io.keptlog.cli.ServerClient.ServerRefused;
+import io.keptlog.cli.SharedOptions.OutputOption;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.tools.Verifier;
 import io.keptlog.storage.tools.Verifier.ProgressListener;
@@ -28,6 +29,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Pattern;
 import org.springframework.util.FileSystemUtils;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import tools.jackson.databind.JsonNode;
 
@@ -37,10 +39,11 @@ import tools.jackson.databind.JsonNode;
  */
 @Command(
         name = "drill",
-        description =
-                "Starts a server in a new directory on your disk, kills it while it accepts messages, restarts it and"
-                        + " checks that every acknowledged message is still there. This does not simulate a power failure,"
-                        + " so it does not test the cache of your disk; GET /durability shows what is known about that.",
+        description = {
+            "Tests on your disk that acknowledged messages survive when the server is killed.",
+            "Starts a server in a new directory, kills it while it accepts messages, restarts it and reads them back."
+                    + " This does not simulate a power failure, so it does not test the cache of your disk."
+        },
         footer = "Exit code: 0 no acknowledged message was lost, 1 something was lost, 2 the drill could not run.")
 final class DrillCommand implements Callable<Integer> {
     static final int KEPT = 0;
@@ -60,24 +63,32 @@ final class DrillCommand implements Callable<Integer> {
 
     @Option(
             names = "--directory",
+            paramLabel = "DIR",
             defaultValue = ".",
             description = "Where to create the drill's own directory; choose the disk to test. Default: here.")
     private Path parent = Path.of(".");
 
     @Option(
             names = "--kills",
+            paramLabel = "N",
             defaultValue = "3",
             description = "How many times to kill the server. Default: ${DEFAULT-VALUE}.")
     private int kills;
 
     @Option(
             names = "--seconds",
+            paramLabel = "SECONDS",
             defaultValue = "2",
             description = "How long to write messages before each kill. Default: ${DEFAULT-VALUE}.")
     private double seconds;
 
     @Option(names = "--keep", description = "Keep the directory with the data and the server's logs.")
     private boolean keep;
+
+    @Mixin
+    private final OutputOption output = new OutputOption();
+
+    record Result(boolean kept, int kills, long acknowledged, long lost, boolean cleanStop, boolean damaged) {}
 
     /** A partition; each topic has the name of its durability level. */
     private record Place(String topic, int partition) {
@@ -119,7 +130,7 @@ final class DrillCommand implements Callable<Integer> {
             if (remove) {
                 FileSystemUtils.deleteRecursively(directory);
             } else {
-                System.out.println("Data and logs are in " + directory);
+                output.note("Data and logs are in " + directory);
             }
         }
     }
@@ -135,7 +146,7 @@ final class DrillCommand implements Callable<Integer> {
                 check(client);
                 long before = acknowledgedCount.get();
                 writeUntilKilled(client, server, round);
-                System.out.println("Kill " + round + ": " + (acknowledgedCount.get() - before)
+                output.note("Kill " + round + ": " + (acknowledgedCount.get() - before)
                         + " messages acknowledged before SIGKILL");
             }
         }
@@ -143,23 +154,24 @@ final class DrillCommand implements Callable<Integer> {
         try (ChildProcess server = server(directory, kills + 1);
                 ServerClient client = client(server)) {
             check(client);
-            System.out.println(
-                    "Restarted: " + acknowledgedCount + " acknowledged messages checked, " + lossCount + " lost");
+            output.note("Restarted: " + acknowledgedCount + " acknowledged messages checked, " + lossCount + " lost");
             cleanStop = server.stop();
         }
         return report(cleanStop, Verifier.run(FileLayer.system(), directory.resolve("data"), ProgressListener.NONE));
     }
 
     private boolean report(boolean cleanStop, Report verified) {
-        losses.forEach(System.out::println);
-        verified.findings().forEach(finding -> System.out.println(finding.severity() + " " + finding.detail()));
+        losses.forEach(output::note);
+        verified.findings().forEach(finding -> output.note(finding.severity() + " " + finding.detail()));
         if (!cleanStop) {
-            System.out.println("The last server did not stop cleanly.");
+            output.note("The last server did not stop cleanly.");
         }
         boolean kept = lossCount == 0 && cleanStop && !verified.damaged();
-        System.out.println(
+        output.print(
+                new Result(kept, kills, acknowledgedCount.get(), lossCount, cleanStop, verified.damaged()),
                 kept
-                        ? "KEPT: all " + acknowledgedCount + " acknowledged messages survived " + kills + " kills."
+                        ? "KEPT: all " + acknowledgedCount + " acknowledged messages survived "
+                                + Output.count(kills, "kill") + "."
                         : "LOST: " + lossCount + " of " + acknowledgedCount
                                 + " acknowledged messages are missing, or files are damaged.");
         return kept;

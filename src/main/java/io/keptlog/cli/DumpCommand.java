@@ -36,6 +36,7 @@ final class DumpCommand implements Callable<Integer> {
 
     @Option(
             names = "--from",
+            paramLabel = "N",
             defaultValue = "0",
             description =
                     "Where to begin: the message offset in a segment, the entry in an index, the frame in a journal.")
@@ -43,6 +44,7 @@ final class DumpCommand implements Callable<Integer> {
 
     @Option(
             names = "--count",
+            paramLabel = "N",
             defaultValue = "100",
             description = "Maximum number of frames or entries. Default: ${DEFAULT-VALUE}.")
     private long count;
@@ -52,6 +54,7 @@ final class DumpCommand implements Callable<Integer> {
 
     @Option(
             names = "--payload-bytes",
+            paramLabel = "BYTES",
             defaultValue = "64",
             description = "How many bytes of each payload to print, in base64. Default: ${DEFAULT-VALUE}.")
     private int payloadBytes;

@@ -53,7 +53,9 @@ final class ExplainCommand extends ServerCommand {
                 words(failure.path("verdict")),
                 risk.path("messages").asString(),
                 Output.size(risk.path("bytes").asLong()),
-                Output.duration(risk.path("age_millis").asLong()));
+                risk.path("messages").asLong(0) == 0
+                        ? "-"
+                        : Output.duration(risk.path("age_millis").asLong()));
     }
 
     private static String words(JsonNode name) {
@@ -66,6 +68,6 @@ final class ExplainCommand extends ServerCommand {
                 partition.path("state").asString(),
                 partition.path("end_offset").asString(),
                 partition.path("persisted_end_offset").asString(),
-                partition.at("/at_risk/messages").asString() + " messages");
+                Output.count(partition.at("/at_risk/messages").asLong(0), "message"));
     }
 }

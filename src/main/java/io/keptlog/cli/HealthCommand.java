@@ -1,46 +1,71 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli;
 
+import io.keptlog.cli.SharedOptions.OutputOption;
+import io.keptlog.cli.SharedOptions.ServerOptions;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.net.URI;
+import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.cert.X509Certificate;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.X509TrustManager;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** The health check of the container image, which contains no other HTTP client. */
 @Command(
         name = "health",
-        description = "Checks whether a server is alive.",
-        footer = "Exit code: 0 the server is alive, 1 it is not.")
+        description = {
+            "Checks whether a server is alive. Needs no credentials.",
+            "If SERVER_PORT or SERVER_SSL_BUNDLE is set, as in the container, the default is that server on this machine."
+        },
+        footer = "Exit code: 0 the server is alive, 1 it is not, 2 the arguments are invalid.")
 final class HealthCommand implements Callable<Integer> {
     static final int ALIVE = 0;
     static final int NOT_ALIVE = 1;
 
+    private static final String LIVENESS = "/actuator/health/liveness";
+
     @Option(
             names = "--timeout-millis",
+            paramLabel = "MILLIS",
             defaultValue = "3000",
             description = "How long to wait for the response. Default: ${DEFAULT-VALUE}.")
     private int timeoutMillis;
 
-    @Option(
-            names = "--url",
-            description = "The URL to check. Default: /actuator/health/liveness on this machine, with SERVER_PORT and"
-                    + " SERVER_SSL_BUNDLE.")
-    private URI url = defaultUrl(System.getenv());
+    @Mixin
+    private final ServerOptions server = new ServerOptions();
+
+    @Mixin
+    private final OutputOption output = new OutputOption();
+
+    private URI url() throws IOException {
+        Map<String, String> environment = System.getenv();
+        if (!server.isChosen()
+                && Stream.of("SERVER_PORT", "SERVER_SSL_BUNDLE", "SERVER_SSL_CERTIFICATE")
+                        .anyMatch(environment::containsKey)) {
+            return defaultUrl(environment);
+        }
+        URI address = server.address();
+        // The URL may also name another check, such as readiness.
+        return address.getPath().contains("/actuator/")
+                ? address
+                : URI.create(address.toString().replaceAll("/+$", "") + LIVENESS);
+    }
 
     static URI defaultUrl(Map<String, String> environment) {
         boolean encrypted =
                 environment.containsKey("SERVER_SSL_BUNDLE") || environment.containsKey("SERVER_SSL_CERTIFICATE");
         return URI.create((encrypted ? "https" : "http") + "://127.0.0.1:"
-                + environment.getOrDefault("SERVER_PORT", "3000") + "/actuator/health/liveness");
+                + environment.getOrDefault("SERVER_PORT", "3000") + LIVENESS);
     }
 
     /** The certificate has the public name of the server, not 127.0.0.1. The request stays on this machine and contains no secrets. */
@@ -70,21 +95,31 @@ final class HealthCommand implements Callable<Integer> {
     }
 
     @Override
-    public Integer call() {
+    public Integer call() throws IOException {
+        URI url = url();
+        Path authorities = server.authorities();
         try {
             HttpURLConnection connection = (HttpURLConnection) url.toURL().openConnection();
             if (connection instanceof HttpsURLConnection encrypted && ServerClient.isThisMachine(url.getHost())) {
                 trustThisMachine(encrypted);
+            } else if (connection instanceof HttpsURLConnection encrypted && authorities != null) {
+                encrypted.setSSLSocketFactory(ServerClient.trusting(authorities).getSocketFactory());
             }
+            connection.setInstanceFollowRedirects(false);
             connection.setConnectTimeout(timeoutMillis);
             connection.setReadTimeout(timeoutMillis);
             int status = connection.getResponseCode();
             connection.disconnect();
-            System.out.println(url + " replied with status " + status);
-            return status == HttpURLConnection.HTTP_OK ? ALIVE : NOT_ALIVE;
+            return report(url, status == HttpURLConnection.HTTP_OK, "status " + status);
         } catch (IOException e) {
-            System.err.println("No reply from " + url + ": " + e.getMessage());
-            return NOT_ALIVE;
+            return report(url, false, String.valueOf(e.getMessage()));
         }
     }
+
+    private int report(URI url, boolean alive, String detail) {
+        output.print(new Health(alive, url, detail), (alive ? "Alive: " : "Not alive: ") + url + " (" + detail + ")");
+        return alive ? ALIVE : NOT_ALIVE;
+    }
+
+    record Health(boolean alive, URI url, String detail) {}
 }

@@ -4,9 +4,13 @@ package io.keptlog.cli;
 import io.keptlog.storage.tools.Verifier.ProgressListener;
 import java.io.Console;
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -29,6 +33,8 @@ final class Output {
             .build();
     private static final String[] UNITS = {"B", "KiB", "MiB", "GiB", "TiB", "PiB"};
     private static final double UNIT_STEP = 1024;
+    private static final List<String> API_UNITS = List.of("B", "KB", "MB", "GB", "TB", "PB");
+    private static final double API_UNIT_STEP = 1000;
 
     private Output() {}
 
@@ -46,6 +52,42 @@ final class Output {
         return unit == 0
                 ? String.format(Locale.ROOT, "%.0f %s", value, UNITS[unit])
                 : String.format(Locale.ROOT, "%.1f %s", value, UNITS[unit]);
+    }
+
+    /** Converts a size of the API, such as "4.9 MB", to the units of all other sizes. */
+    static String size(JsonNode text) {
+        String[] parts = text.asString("").split(" ", -1);
+        int unit = parts.length == 2 ? API_UNITS.indexOf(parts[1]) : -1;
+        return unit < 0
+                ? text.asString("")
+                : size(Math.round(Double.parseDouble(parts[0]) * Math.pow(API_UNIT_STEP, unit)));
+    }
+
+    /** A time of the API, to the second. */
+    static String time(JsonNode micros) {
+        return Instant.EPOCH
+                .plus(micros.asLong(0), ChronoUnit.MICROS)
+                .truncatedTo(ChronoUnit.SECONDS)
+                .toString();
+    }
+
+    /** For example "1 message" or "2 messages". */
+    static String count(long number, String noun) {
+        return number + " " + noun + (number == 1 ? "" : "s");
+    }
+
+    /** The first line about a stream, a topic or a user. */
+    static String heading(String name, JsonNode resource) {
+        return name + " (ID " + resource.path("id").asString() + "), created " + time(resource.path("created_at"));
+    }
+
+    /** The message of an exception. For some, Java gives only the name of the file. */
+    static String reason(Exception failure) {
+        return switch (failure) {
+            case NoSuchFileException e -> "File not found: " + e.getFile();
+            case AccessDeniedException e -> "Permission denied: " + e.getFile();
+            default -> failure.getMessage() == null ? failure.toString() : failure.getMessage();
+        };
     }
 
     /** For example 850 ms, 12 s, 5 min, 3 h, 4 days: rounded down, with the largest unit that gives at least 2. */
@@ -141,7 +183,7 @@ final class Output {
         }
 
         /** The head, and a line for each element. */
-        String text(JsonNode elements, Function<JsonNode, List<String>> row) {
+        <T> String text(Iterable<T> elements, Function<T, List<String>> row) {
             List<List<String>> rows = new ArrayList<>(List.of(head));
             elements.forEach(one -> rows.add(row.apply(one)));
             int[] widths = new int[head.size()];

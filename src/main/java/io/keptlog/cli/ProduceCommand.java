@@ -52,6 +52,7 @@ final class ProduceCommand extends ServerCommand {
 
     @Option(
             names = "--key",
+            paramLabel = "KEY",
             description = "Choose the partition by this key; the same key always leads to the same partition.")
     private @Nullable String key;
 
@@ -60,6 +61,7 @@ final class ProduceCommand extends ServerCommand {
 
     @Option(
             names = "--ack",
+            paramLabel = "MODE",
             defaultValue = "replicated",
             description = "replicated: wait until the messages are as durable as the topic requires. none: do not wait."
                     + " Default: ${DEFAULT-VALUE}.")
@@ -95,7 +97,8 @@ final class ProduceCommand extends ServerCommand {
         }
         for (Path file : files) {
             if (!Files.isRegularFile(file) || !Files.isReadable(file)) {
-                throw nothingSent("can't read " + file);
+                throw nothingSent("can't read the file " + file
+                        + ". To send text, pipe it in: echo hello | keptlog produce STREAM TOPIC");
             }
         }
         var producer = new Producer(
@@ -192,10 +195,12 @@ final class ProduceCommand extends ServerCommand {
 
     private String summary(long messages) {
         if (last.isEmpty()) {
-            return messages + " messages sent to " + topic + (messages == 0 ? "" : ", not acknowledged");
+            return Output.count(messages, "message") + " sent to " + topic
+                    + (messages == 0 ? "" : ", not acknowledged");
         }
-        return messages + (messages == 1 ? " message" : " messages") + " stored in " + topic + " partition "
-                + last.path("partition_id").asString() + ", offsets " + baseOffset + " to "
+        return Output.count(messages, "message") + " stored in " + topic + " partition "
+                + last.path("partition_id").asString()
+                + (messages == 1 ? ", offset " : ", offsets " + baseOffset + " to ")
                 + (last.path("end_offset").asLong() - 1) + ": "
                 + last.path("durability").asString() + ", in "
                 + last.path("stored_in").asString().replace('_', ' ') + ", copies: "
@@ -211,7 +216,7 @@ final class ProduceCommand extends ServerCommand {
                 told.put(member, last.path(member));
             }
         }
-        return Answer.JSON.writeValueAsString(told);
+        return Output.JSON.writeValueAsString(told);
     }
 
     /**

@@ -6,6 +6,8 @@ import io.keptlog.cli.Profiles.Profile;
 import io.keptlog.cli.SharedOptions.OutputOption;
 import io.keptlog.cli.SharedOptions.ServerOptions;
 import java.io.IOException;
+import java.net.URI;
+import java.nio.file.Path;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -18,7 +20,7 @@ import tools.jackson.databind.node.ObjectNode;
         description = "Saves the address of a server and where its credentials are, under a name.",
         synopsisSubcommandLabel = "(create | use | list | delete)")
 final class ProfileCommand {
-    private static final Table PROFILES = new Table("CURRENT", "NAME", "URL", "USERNAME", "SECRET");
+    private static final Table PROFILES = new Table("CURRENT", "NAME", "URL", "USERNAME", "CREDENTIALS FILE");
 
     @Command(
             description = "Creates or replaces a profile and uses it from now on.",
@@ -26,19 +28,23 @@ final class ProfileCommand {
                     "Example: keptlog profile create prod --url https://keptlog.example.com --token-file ~/.keptlog-token")
     void create(
             @Parameters(paramLabel = "NAME", description = "Name of the profile.") String name,
-            @Mixin ServerOptions server)
+            @Mixin ServerOptions server,
+            @Mixin OutputOption output)
             throws IOException {
         Profiles.load(System.getenv()).put(name, server.profile());
-        System.out.println("Created profile " + name + "; it is in use now.");
+        output.printDone("created", name, "Created profile " + name + "; it is in use now.");
     }
 
     @Command(description = "Uses a profile from now on.")
-    void use(@Parameters(paramLabel = "PROFILE", description = "Name of the profile.") String name) throws IOException {
+    void use(
+            @Parameters(paramLabel = "PROFILE", description = "Name of the profile.") String name,
+            @Mixin OutputOption output)
+            throws IOException {
         Profiles.load(System.getenv()).use(name);
-        System.out.println("Using profile " + name + ".");
+        output.printDone("current", name, "Using profile " + name + ".");
     }
 
-    @Command(description = "Lists all profiles.")
+    @Command(aliases = "ls", description = "Lists all profiles.")
     void list(@Mixin OutputOption output) throws IOException {
         Profiles profiles = Profiles.load(System.getenv());
         List<JsonNode> all = profiles.all().entrySet().stream()
@@ -49,6 +55,12 @@ final class ProfileCommand {
 
     private static JsonNode profile(String name, Profile profile, boolean current) {
         ObjectNode node = Output.JSON.valueToTree(profile);
+        // The file of profiles has URIs.
+        for (String file : List.of("password_file", "token_file", "ca_file")) {
+            if (node.has(file)) {
+                node.put(file, Path.of(URI.create(node.path(file).asString())).toString());
+            }
+        }
         return node.put("name", name).put("current", current);
     }
 
@@ -63,9 +75,11 @@ final class ProfileCommand {
     }
 
     @Command(description = "Deletes a profile.")
-    void delete(@Parameters(paramLabel = "PROFILE", description = "Name of the profile.") String name)
+    void delete(
+            @Parameters(paramLabel = "PROFILE", description = "Name of the profile.") String name,
+            @Mixin OutputOption output)
             throws IOException {
         Profiles.load(System.getenv()).delete(name);
-        System.out.println("Deleted profile " + name + ".");
+        output.printDone("deleted", name, "Deleted profile " + name + ".");
     }
 }

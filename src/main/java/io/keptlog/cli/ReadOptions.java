@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli;
 
-import io.keptlog.cli.ServerClient.Answer;
 import io.keptlog.cli.ServerClient.Backoff;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
@@ -41,6 +40,7 @@ final class ReadOptions {
 
     @Option(
             names = {"-o", "--output", "--format"},
+            paramLabel = "FORMAT",
             defaultValue = "text",
             description = "text (the payload), full (partition/offset, time, payload) or json."
                     + " Default: ${DEFAULT-VALUE}.")
@@ -100,7 +100,7 @@ final class ReadOptions {
                 line.put("id", header.path("id"));
                 line.put("user_headers", message.path("user_headers"));
                 line.put("payload", message.path("payload"));
-                out.write(Answer.JSON.writeValueAsBytes(line));
+                out.write(Output.JSON.writeValueAsBytes(line));
             }
         }
         out.write('\n');

@@ -22,8 +22,8 @@ import tools.jackson.databind.JsonNode;
 final class RecoveryCommand {
     private static final Table REPORTS = new Table("ID", "TIME", "PARTITION", "FOUND", "ACTION", "OPEN", "DETAIL");
 
-    @Command(description = "Lists all reports, oldest first.")
-    void list(@Mixin ServerOptions server, @Mixin OutputOption output) throws IOException, InterruptedException {
+    @Command(aliases = "ls", description = "Lists all reports, oldest first.")
+    void list(@Mixin ServerOptions server, @Mixin OutputOption output) throws IOException {
         try (ServerClient client = server.connect()) {
             output.print(client.get("/recovery"), REPORTS, RecoveryCommand::row);
         }

@@ -2,6 +2,7 @@
 package io.keptlog.cli;
 
 import io.keptlog.cli.SharedOptions.DataDirOption;
+import io.keptlog.cli.SharedOptions.OutputOption;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.StoreObserver;
@@ -26,6 +27,8 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -85,6 +88,9 @@ final class RepairCommand implements Callable<Integer> {
     @Option(names = "--dry-run", description = "Print what would be done, but change nothing.")
     private boolean dryRun;
 
+    @Mixin
+    private final OutputOption output = new OutputOption();
+
     private final FileLayer files = FileLayer.system();
     private final InstantSource clock = InstantSource.system();
 
@@ -134,39 +140,43 @@ final class RepairCommand implements Callable<Integer> {
     private int plan(Path root, PartitionSpec spec) throws IOException {
         RepairPlan plan = planned(root, spec);
         if (plan.damage() == null) {
-            System.out.println("Partition " + spec.ref() + " is not damaged.");
+            output.print(result("not_damaged"), "Partition " + spec.ref() + " is not damaged.");
             return DONE;
         }
-        System.out.println("Would repair partition " + spec.ref() + ": " + plan.damage());
-        describe(plan);
+        output.print(result("would_repair", plan), "Would repair " + describe(plan));
         return DONE;
     }
 
     private int repair(Path root, PartitionSpec spec) throws IOException {
+        data.requireOwner();
         var environment = new JournalEnvironment(
                 Thread.ofPlatform().daemon().name("journal-", 0).factory(), clock, StoreObserver.NONE);
         try (DataDirectory held = DataDirectory.open(files, root, clock);
                 FileRecoveryReports reports = FileRecoveryReports.open(held, environment)) {
             var repair = new Repairer(files, held.root(), reports, clock);
             if (repair.finish(spec)) {
-                System.out.println(
+                output.print(
+                        result("finished_earlier_repair"),
                         "Finished an earlier repair of partition " + spec.ref() + " that had been interrupted.");
                 return DONE;
             }
             RepairPlan plan = planned(held.root(), spec);
             if (plan.damage() == null) {
-                System.out.println("Partition " + spec.ref() + " is not damaged; nothing was changed.");
+                output.print(
+                        result("not_damaged"), "Partition " + spec.ref() + " is not damaged; nothing was changed.");
                 return DONE;
             }
             String refusal = refusal(plan, held);
             if (refusal != null) {
                 return Output.refuse(NOT_REPAIRED, refusal, REFUSED);
             }
-            String backup = repair.apply(plan);
-            System.out.println("Repaired partition " + spec.ref() + ": " + plan.damage());
-            describe(plan);
-            System.out.println("The old files are in " + held.root().resolve(backup)
-                    + ". Delete them when you no longer need them.");
+            Path backup = held.root().resolve(repair.apply(plan));
+            Map<String, Object> result = result("repaired", plan);
+            result.put("old_files", backup.toString());
+            output.print(
+                    result,
+                    "Repaired " + describe(plan) + "\nThe old files are in " + backup
+                            + ". Delete them when you no longer need them.");
             return DONE;
         }
     }
@@ -188,16 +198,34 @@ final class RepairCommand implements Callable<Integer> {
                         + Output.size(free) + " are free";
     }
 
-    private static void describe(RepairPlan plan) {
-        System.out.println("Kept: " + plan.keptMessages() + " messages, " + Output.size(plan.keptBytes()) + ".");
-        System.out.println(
-                plan.lost().isEmpty()
-                        ? "Lost: nothing."
-                        : "Lost: offsets "
-                                + plan.lost().stream()
-                                        .map(lost -> lost.fromOffset() + " to " + lost.toOffset())
-                                        .collect(Collectors.joining(", "))
-                                + " (end exclusive).");
-        System.out.println("The next message gets offset " + plan.endOffset() + ".");
+    private Map<String, Object> result(String outcome) {
+        Map<String, Object> result = new LinkedHashMap<>();
+        result.put("partition", partition);
+        result.put("outcome", outcome);
+        return result;
+    }
+
+    private Map<String, Object> result(String outcome, RepairPlan plan) {
+        Map<String, Object> result = result(outcome);
+        result.put("damage", String.valueOf(plan.damage()));
+        result.put("kept_messages", plan.keptMessages());
+        result.put("kept_bytes", plan.keptBytes());
+        result.put(
+                "lost",
+                plan.lost().stream()
+                        .map(lost -> Map.of("from_offset", lost.fromOffset(), "to_offset", lost.toOffset()))
+                        .toList());
+        result.put("end_offset", plan.endOffset());
+        return result;
+    }
+
+    private static String describe(RepairPlan plan) {
+        String lost = plan.lost().stream()
+                .map(range -> range.fromOffset() + " to " + range.toOffset())
+                .collect(Collectors.joining(", ", "offsets ", " (end exclusive)"));
+        return "partition " + plan.spec().ref() + ": " + plan.damage()
+                + "\nKept: " + Output.count(plan.keptMessages(), "message") + ", " + Output.size(plan.keptBytes())
+                + ".\nLost: " + (plan.lost().isEmpty() ? "nothing" : lost)
+                + ".\nThe next message gets offset " + plan.endOffset() + ".";
     }
 }

@@ -4,6 +4,7 @@ package io.keptlog.cli;
 import io.keptlog.access.Pbkdf2Passwords;
 import io.keptlog.access.RootUser;
 import io.keptlog.cli.SharedOptions.DataDirOption;
+import io.keptlog.cli.SharedOptions.OutputOption;
 import io.keptlog.cluster.BookKeeperStore;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
@@ -23,6 +24,7 @@ import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.time.InstantSource;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -33,7 +35,8 @@ import picocli.CommandLine.Parameters;
 /** For an operator who lost the password. Works on the files of a stopped server, or on the metadata store of a cluster. The change ends all sessions of the user. */
 @Command(
         name = "reset-password",
-        description = "Sets a new password for a user. Stop the server first; the brokers of a cluster can go on.")
+        description =
+                "Sets a new password for a user. Stop the server first; the brokers of a cluster can keep running.")
 final class ResetPasswordCommand implements Callable<Integer> {
     static final int DONE = 0;
     static final int REFUSED = 1;
@@ -47,7 +50,7 @@ final class ResetPasswordCommand implements Callable<Integer> {
     @Option(
             names = "--metadata-uri",
             paramLabel = "URI",
-            description = "Of a cluster, instead of a data directory: its keptlog.cluster.metadata-uri.")
+            description = "For a cluster: its keptlog.cluster.metadata-uri, instead of --data-dir.")
     private @Nullable String metadataUri;
 
     @Option(
@@ -55,10 +58,13 @@ final class ResetPasswordCommand implements Callable<Integer> {
             description = "Read the new password from the first line of standard input instead of generating one.")
     private boolean fromInput;
 
+    @Mixin
+    private final OutputOption output = new OutputOption();
+
     @Override
     public Integer call() throws IOException {
         if (metadataUri == null && !Files.exists(data.directory.resolve("format"))) {
-            return refused(data.directory + " is not a data directory.");
+            return refused(data.directory + " is not a data directory. Set it with --data-dir.");
         }
         String password = fromInput ? firstLine() : RootUser.randomPassword();
         if (password == null) {
@@ -68,22 +74,24 @@ final class ResetPasswordCommand implements Callable<Integer> {
             reset(password);
         } catch (KeptlogException e) {
             return refused(e.reason());
-        } catch (DataDirectoryException e) {
+        } catch (DataDirectoryException | IOException e) {
             return refused(String.valueOf(e.getMessage()));
         }
-        System.out.println(
+        output.print(
+                fromInput ? Map.of("updated", user) : Map.of("updated", user, "password", password),
                 fromInput
                         ? "The password of " + user + " was changed."
                         : "The new password of " + user + " is " + password);
         return DONE;
     }
 
-    private void reset(String password) {
+    private void reset(String password) throws IOException {
         InstantSource clock = InstantSource.system();
         if (metadataUri != null) {
             BookKeeperStore.withCatalog(metadataUri, clock, catalog -> reset(password, catalog, clock));
             return;
         }
+        data.requireOwner();
         var environment = new JournalEnvironment(
                 Thread.ofPlatform().daemon().name("journal-", 0).factory(), clock, StoreObserver.NONE);
         try (DataDirectory held = DataDirectory.open(FileLayer.system(), data.directory, clock);

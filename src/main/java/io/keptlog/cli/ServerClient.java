@@ -8,8 +8,8 @@ import java.net.HttpURLConnection;
 import java.net.InetAddress;
 import java.net.URI;
 import java.net.URLEncoder;
+import java.net.UnknownHostException;
 import java.net.http.HttpClient;
-import java.net.http.HttpHeaders;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublisher;
 import java.net.http.HttpRequest.BodyPublishers;
@@ -20,7 +20,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
-import java.security.NoSuchAlgorithmException;
 import java.security.cert.CertPathBuilderException;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateFactory;
@@ -28,10 +27,12 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
+import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLParameters;
@@ -39,7 +40,6 @@ import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.json.JsonMapper;
 
 /**
  * Sends requests to one server with the credentials of one user. Thread-safe. An error response becomes a {@link ServerRefused}. Any other
@@ -49,33 +49,24 @@ final class ServerClient implements AutoCloseable {
     /** Longer than the longest long poll and the longest write. */
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
 
+    private static final String RETRY_AFTER = "Retry-After";
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(10);
 
-    private final HttpClient http;
+    private final @Nullable SSLContext trust;
     private final String base;
     private final String authorization;
+    private volatile @Nullable HttpClient http;
 
     /**
      * @param authorities PEM file with the CA certificates to trust; null = those of the Java runtime
      * @throws IOException the file cannot be read or contains no certificate
      */
     ServerClient(URI server, String authorization, @Nullable Path authorities) throws IOException {
-        HttpClient.Builder builder = HttpClient.newBuilder()
-                .version(HttpClient.Version.HTTP_1_1)
-                .connectTimeout(CONNECT_TIMEOUT)
-                .executor(Executors.newVirtualThreadPerTaskExecutor());
-        if (authorities != null) {
-            builder.sslContext(trusting(authorities));
-        } else if ("http".equals(server.getScheme())) {
-            // Without these, the client reads all certificates of the Java runtime, which takes longer than most
-            // requests.
-            builder.sslContext(unused()).sslParameters(new SSLParameters());
-        }
+        this.trust = authorities == null ? null : trusting(authorities);
         if ("http".equals(server.getScheme()) && !isThisMachine(server.getHost())) {
             System.err.println("Warning: without https, anyone on the network path to " + server.getHost()
                     + " can read the password and the messages.");
         }
-        this.http = builder.build();
         this.base = server.toString().replaceAll("/+$", "");
         this.authorization = authorization;
     }
@@ -84,15 +75,30 @@ final class ServerClient implements AutoCloseable {
         return InetAddress.getByName(host).isLoopbackAddress();
     }
 
-    private static SSLContext unused() throws IOException {
-        try {
-            return SSLContext.getInstance("TLS");
-        } catch (NoSuchAlgorithmException e) {
-            throw new IOException(e);
-        }
+    /** Created on first use, because that takes longer than a command that only needs {@link #get}. */
+    private HttpClient http() {
+        HttpClient created = http;
+        return created != null ? created : createHttp();
     }
 
-    private static SSLContext trusting(Path pem) throws IOException {
+    private synchronized HttpClient createHttp() {
+        if (http == null) {
+            HttpClient.Builder builder = HttpClient.newBuilder()
+                    .version(HttpClient.Version.HTTP_1_1)
+                    .connectTimeout(CONNECT_TIMEOUT)
+                    .executor(Executors.newVirtualThreadPerTaskExecutor());
+            if (trust != null) {
+                builder.sslContext(trust);
+            } else if (base.startsWith("http:")) {
+                // Without this placeholder, the client loads all ciphers and certificates of the Java runtime.
+                builder.sslContext(new SSLContext(null, null, "none") {}).sslParameters(new SSLParameters());
+            }
+            http = builder.build();
+        }
+        return http;
+    }
+
+    static SSLContext trusting(Path pem) throws IOException {
         try (InputStream in = Files.newInputStream(pem)) {
             KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
             store.load(null, null);
@@ -127,8 +133,31 @@ final class ServerClient implements AutoCloseable {
         return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20");
     }
 
-    JsonNode get(String path) throws IOException, InterruptedException {
-        return send("GET", path, BodyPublishers.noBody(), Map.of()).json();
+    /** For requests that the server answers at once: an interrupt does not end this call. Long polls use {@link #send}. */
+    JsonNode get(String path) throws IOException {
+        Answer answer;
+        try {
+            var connection = (HttpURLConnection) URI.create(base + path).toURL().openConnection();
+            if (trust != null && connection instanceof HttpsURLConnection encrypted) {
+                encrypted.setSSLSocketFactory(trust.getSocketFactory());
+            }
+            connection.setInstanceFollowRedirects(false);
+            connection.setConnectTimeout((int) CONNECT_TIMEOUT.toMillis());
+            connection.setReadTimeout((int) TIMEOUT.toMillis());
+            connection.setRequestProperty("Authorization", authorization);
+            int status = connection.getResponseCode();
+            try (InputStream body = status < HttpURLConnection.HTTP_BAD_REQUEST
+                    ? connection.getInputStream()
+                    : connection.getErrorStream()) {
+                answer = new Answer(
+                        status,
+                        connection.getHeaderField(RETRY_AFTER),
+                        body == null ? new byte[0] : body.readAllBytes());
+            }
+        } catch (IOException e) {
+            throw new IOException(noResponse(e), e);
+        }
+        return answer.requireSuccess().json();
     }
 
     JsonNode delete(String path) throws IOException, InterruptedException {
@@ -136,7 +165,7 @@ final class ServerClient implements AutoCloseable {
     }
 
     JsonNode json(String method, String path, Object body) throws IOException, InterruptedException {
-        byte[] bytes = Answer.JSON.writeValueAsBytes(body);
+        byte[] bytes = Output.JSON.writeValueAsBytes(body);
         return send(method, path, BodyPublishers.ofByteArray(bytes), Map.of("Content-Type", "application/json"))
                 .json();
     }
@@ -150,19 +179,22 @@ final class ServerClient implements AutoCloseable {
         headers.forEach(request::header);
         HttpResponse<byte[]> response;
         try {
-            response = http.send(request.build(), BodyHandlers.ofByteArray());
+            response = http().send(request.build(), BodyHandlers.ofByteArray());
         } catch (IOException e) {
             throw new IOException(noResponse(e), e);
         }
-        var answer = new Answer(response.statusCode(), response.headers(), response.body());
-        if (!answer.isSuccess()) {
-            throw new ServerRefused(answer);
-        }
-        return answer;
+        return new Answer(
+                        response.statusCode(),
+                        response.headers().firstValue(RETRY_AFTER).orElse(null),
+                        response.body())
+                .requireSuccess();
     }
 
     private String noResponse(IOException e) {
         String notConnected = "Can't connect to " + base + ": ";
+        if (e instanceof UnknownHostException) {
+            return notConnected + "unknown host.";
+        }
         if (e instanceof ConnectException) {
             return notConnected
                     + "connection refused. Is the server running? Set its address with --url or KEPTLOG_CLIENT_URL.";
@@ -175,7 +207,8 @@ final class ServerClient implements AutoCloseable {
             }
         }
         String reason = e.getMessage() == null ? e.getClass().getSimpleName() : e.getMessage();
-        return e instanceof SSLException && reason.contains("plaintext")
+        return e instanceof SSLException
+                        && (reason.contains("plaintext") || reason.contains("unrecognized SSL message"))
                 ? notConnected + "the server uses http, not https."
                 : "No reply from " + base + ": " + reason;
     }
@@ -187,8 +220,11 @@ final class ServerClient implements AutoCloseable {
 
     @Override
     public void close() {
-        http.shutdownNow();
-        http.close();
+        HttpClient created = http;
+        if (created != null) {
+            created.shutdownNow();
+            created.close();
+        }
     }
 
     /** Pauses between retries. Each is twice as long as the previous one, up to a limit. For one thread. */
@@ -228,7 +264,7 @@ final class ServerClient implements AutoCloseable {
         private static JsonNode parsed(Answer answer) {
             try {
                 return answer.json();
-            } catch (JacksonException e) {
+            } catch (IOException e) {
                 // The response comes from a proxy and not from Keptlog, so there is only its status.
                 return Answer.NOTHING;
             }
@@ -254,8 +290,7 @@ final class ServerClient implements AutoCloseable {
 
         /** The server's Retry-After; 0 when there is none. */
         long retryAfterMillis() {
-            return answer.headers()
-                    .firstValue("Retry-After")
+            return Optional.ofNullable(answer.retryAfter())
                     .filter(value -> value.matches("\\d{1,6}"))
                     .map(value -> TimeUnit.SECONDS.toMillis(Long.parseLong(value)))
                     .orElse(0L);
@@ -283,17 +318,24 @@ final class ServerClient implements AutoCloseable {
     }
 
     /** A complete response. */
-    record Answer(int status, HttpHeaders headers, byte[] body) {
-        static final JsonMapper JSON = new JsonMapper();
-        static final JsonNode NOTHING = JSON.createObjectNode();
+    record Answer(int status, @Nullable String retryAfter, byte[] body) {
 
-        boolean isSuccess() {
-            return status / 100 == 2;
+        static final JsonNode NOTHING = Output.JSON.createObjectNode();
+
+        Answer requireSuccess() throws ServerRefused {
+            if (status / 100 != 2) {
+                throw new ServerRefused(this);
+            }
+            return this;
         }
 
         /** An empty object when the body is empty. */
-        JsonNode json() {
-            return body.length == 0 ? NOTHING : JSON.readTree(body);
+        JsonNode json() throws IOException {
+            try {
+                return body.length == 0 ? NOTHING : Output.JSON.readTree(body);
+            } catch (JacksonException e) {
+                throw new IOException("The reply is not valid JSON. Is this the address of a Keptlog server?", e);
+            }
         }
     }
 }

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -34,9 +35,12 @@ final class SharedOptions {
         private static final String DEFAULT_URL = "http://127.0.0.1:3000";
         private static final String DEFAULT_USERNAME = "iggy";
         private static final Set<String> SCHEMES = Set.of("http", "https");
+        /** The help lists the options of the command itself first. */
+        private static final int LAST = 100;
 
         @Option(
                 names = "--profile",
+                order = LAST,
                 paramLabel = "PROFILE",
                 description =
                         "Use the connection saved under this name. Default: KEPTLOG_CLIENT_PROFILE, else the profile"
@@ -45,12 +49,14 @@ final class SharedOptions {
 
         @Option(
                 names = "--url",
+                order = LAST,
                 paramLabel = "URL",
                 description = "Address of the server. Default: KEPTLOG_CLIENT_URL, else " + DEFAULT_URL + ".")
         private @Nullable String url;
 
         @Option(
                 names = "--username",
+                order = LAST,
                 paramLabel = "NAME",
                 description = "Default: KEPTLOG_CLIENT_USERNAME, else KEPTLOG_ROOT_USERNAME, else " + DEFAULT_USERNAME
                         + ". The password comes from --password-file, else KEPTLOG_CLIENT_PASSWORD, else"
@@ -59,12 +65,14 @@ final class SharedOptions {
 
         @Option(
                 names = "--password-file",
+                order = LAST,
                 paramLabel = "FILE",
                 description = "File with the password in its first line.")
         private @Nullable Path passwordFile;
 
         @Option(
                 names = "--token-file",
+                order = LAST,
                 paramLabel = "FILE",
                 description =
                         "File with a personal access token in its first line, used instead of a username and password."
@@ -73,6 +81,7 @@ final class SharedOptions {
 
         @Option(
                 names = "--ca-file",
+                order = LAST,
                 paramLabel = "FILE",
                 description =
                         "PEM file with the CA certificates to trust for https, instead of those of the Java runtime."
@@ -95,11 +104,24 @@ final class SharedOptions {
          * @throws IOException a file cannot be read, or there is no password
          */
         ServerClient connect() throws IOException {
+            URI server = address();
+            return new ServerClient(server, authorization(server), authorities());
+        }
+
+        /** Whether an argument names the server. */
+        boolean isChosen() {
+            return url != null || profile != null;
+        }
+
+        URI address() throws IOException {
             applyProfile();
-            URI server = url();
-            Path authority =
-                    caFile != null ? caFile : variable("CA_FILE").map(Path::of).orElse(null);
-            return new ServerClient(server, authorization(server), authority);
+            return url();
+        }
+
+        /** Call {@link #address} first, which reads the profile. */
+        @Nullable
+        Path authorities() {
+            return caFile != null ? caFile : variable("CA_FILE").map(Path::of).orElse(null);
         }
 
         /** Options win over the profile. A secret only goes to the server of its profile. */
@@ -233,7 +255,7 @@ final class SharedOptions {
                 names = {"-o", "--output"},
                 paramLabel = "FORMAT",
                 defaultValue = "text",
-                description = "${COMPLETION-CANDIDATES}. Default: ${DEFAULT-VALUE}.")
+                description = "text (default) or json.")
         private Format format = Format.text;
 
         @Option(names = "--json", hidden = true, description = "The same as -o json.")
@@ -243,8 +265,13 @@ final class SharedOptions {
             return json || format == Format.json;
         }
 
-        void print(JsonNode response, String text) {
-            System.out.println(isJson() ? response.toString() : text);
+        void print(Object result, String text) {
+            System.out.println(isJson() ? Output.json(result) : text);
+        }
+
+        /** Prints a line for people. With JSON it goes to standard error. */
+        void note(String text) {
+            (isJson() ? System.err : System.out).println(text);
         }
 
         /** For a change that the server confirms with an empty response. */
@@ -254,6 +281,14 @@ final class SharedOptions {
 
         void print(JsonNode response, Table table, Function<JsonNode, List<String>> row) {
             System.out.println(isJson() ? response.toString() : table.text(response, row));
+        }
+    }
+
+    /** The durability levels, for completion. */
+    static final class Levels implements Iterable<String> {
+        @Override
+        public Iterator<String> iterator() {
+            return List.of("replicated", "persisted").iterator();
         }
     }
 
@@ -278,7 +313,7 @@ final class SharedOptions {
         }
 
         /** The given partition, or all partitions of the topic when it is null. */
-        int[] partitions(ServerClient client, @Nullable Integer partition) throws IOException, InterruptedException {
+        int[] partitions(ServerClient client, @Nullable Integer partition) throws IOException {
             return partition != null
                     ? new int[] {partition}
                     : IntStream.range(
@@ -300,6 +335,15 @@ final class SharedOptions {
                 paramLabel = "DIR",
                 description = "Data directory of the server. Default: KEPTLOG_DATA_DIR, else ./data.")
         Path directory = defaultDirectory(System.getenv());
+
+        /** Refuses root in the directory of another user, whose server could not read the files that root creates. */
+        void requireOwner() throws IOException {
+            String owner = Files.getOwner(directory.resolve("format")).getName();
+            if ("root".equals(System.getProperty("user.name")) && !owner.equals("root")) {
+                throw new IOException(directory + " belongs to user " + owner
+                        + ", who could not read files created by root. Run the command as that user.");
+            }
+        }
 
         static Path defaultDirectory(Map<String, String> environment) {
             return Path.of(environment.getOrDefault("KEPTLOG_DATA_DIR", "./data"));

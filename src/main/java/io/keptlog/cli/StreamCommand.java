@@ -50,8 +50,8 @@ final class StreamCommand {
         }
     }
 
-    @Command(description = "Lists all streams.")
-    void list(@Mixin ServerOptions server, @Mixin OutputOption output) throws IOException, InterruptedException {
+    @Command(aliases = "ls", description = "Lists all streams.")
+    void list(@Mixin ServerOptions server, @Mixin OutputOption output) throws IOException {
         try (ServerClient client = server.connect()) {
             JsonNode all = client.get("/streams");
             output.print(all, STREAMS, StreamCommand::row);
@@ -64,18 +64,21 @@ final class StreamCommand {
                 stream.path("name").asString(),
                 stream.path("topics_count").asString(),
                 stream.path("messages_count").asString(),
-                stream.path("size").asString());
+                Output.size(stream.path("size")));
     }
 
-    @Command(description = "Shows a stream and its topics.")
+    @Command(aliases = "describe", description = "Shows a stream and its topics.")
     void show(
             @Mixin ServerOptions server,
             @Mixin OutputOption output,
             @Parameters(paramLabel = "STREAM", description = "Name or ID of the stream.") String stream)
-            throws IOException, InterruptedException {
+            throws IOException {
         try (ServerClient client = server.connect()) {
             JsonNode found = client.get(ServerClient.path("streams", stream));
-            output.print(found, found.toPrettyString());
+            output.print(
+                    found,
+                    TopicCommand.summary("Stream", found)
+                            + TopicCommand.TOPICS.text(found.path("topics"), TopicCommand::row));
         }
     }
 

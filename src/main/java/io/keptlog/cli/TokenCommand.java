@@ -6,8 +6,6 @@ import io.keptlog.cli.SharedOptions.OutputOption;
 import io.keptlog.cli.SharedOptions.ServerCommand;
 import io.keptlog.cli.SharedOptions.ServerOptions;
 import java.io.IOException;
-import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -35,6 +33,9 @@ final class TokenCommand {
             @Option(names = "--days", paramLabel = "N", description = "Lifetime in days. Default: it never expires.")
                     int days)
             throws IOException, InterruptedException {
+        if (days < 0) {
+            throw new ServerCommand.Misuse("--days must not be negative.");
+        }
         try (ServerClient client = server.connect()) {
             JsonNode created = client.json(
                     "POST", "/personal-access-tokens", Map.of("name", name, "expiry", TimeUnit.DAYS.toMicros(days)));
@@ -42,8 +43,8 @@ final class TokenCommand {
         }
     }
 
-    @Command(description = "Lists your tokens.")
-    void list(@Mixin ServerOptions server, @Mixin OutputOption output) throws IOException, InterruptedException {
+    @Command(aliases = "ls", description = "Lists your tokens.")
+    void list(@Mixin ServerOptions server, @Mixin OutputOption output) throws IOException {
         try (ServerClient client = server.connect()) {
             output.print(client.get("/personal-access-tokens"), TOKENS, TokenCommand::row);
         }
@@ -51,11 +52,7 @@ final class TokenCommand {
 
     private static List<String> row(JsonNode token) {
         JsonNode expiry = token.path("expiry_at");
-        return List.of(
-                token.path("name").asString(),
-                expiry.isNumber()
-                        ? Instant.EPOCH.plus(expiry.asLong(), ChronoUnit.MICROS).toString()
-                        : "never");
+        return List.of(token.path("name").asString(), expiry.isNumber() ? Output.time(expiry) : "never");
     }
 
     @Command(description = "Deletes a token. Its sessions end.")

@@ -2,6 +2,7 @@
 package io.keptlog.cli;
 
 import io.keptlog.cli.Output.Table;
+import io.keptlog.cli.SharedOptions.Levels;
 import io.keptlog.cli.SharedOptions.OutputOption;
 import io.keptlog.cli.SharedOptions.ServerCommand;
 import io.keptlog.cli.SharedOptions.ServerOptions;
@@ -9,7 +10,10 @@ import io.keptlog.cli.SharedOptions.TopicName;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -22,13 +26,18 @@ import tools.jackson.databind.node.ArrayNode;
         name = "topic",
         description = "Creates, lists, shows, changes, flushes and deletes topics.",
         footer = ServerCommand.EXIT_CODES,
-        synopsisSubcommandLabel = "(create | list | show | update | flush | delete)")
+        synopsisSubcommandLabel = "(create | list | show | consumers | update | flush | delete)")
 final class TopicCommand {
     private static final String DURABILITY = "durability";
     private static final String OFFSET_DURABILITY = "consumer_offset_durability";
     private static final Table FLUSHED = new Table("PARTITION", "PERSISTED END");
-    private static final Table TOPICS =
-            new Table("ID", "NAME", "PARTITIONS", "MESSAGES", "SIZE", "DURABILITY", "OFFSETS");
+    static final Table TOPICS =
+            new Table("ID", "NAME", "PARTITIONS", "MESSAGES", "SIZE", "DURABILITY", "OFFSET DURABILITY");
+    private static final Table OPTIONS = new Table("OPTION", "VALUE", "SOURCE");
+    private static final Table PARTITIONS = new Table("PARTITION", "MESSAGES", "NEWEST OFFSET", "SEGMENTS", "SIZE");
+    private static final Table CONSUMERS =
+            new Table("NAME", "KIND", "PARTITION", "STORED OFFSET", "NEWEST OFFSET", "LAG");
+    private static final String UNLIMITED = Long.toUnsignedString(-1);
 
     @Command(
             description = "Creates a topic. Its durability cannot be changed later.",
@@ -38,7 +47,7 @@ final class TopicCommand {
             @Mixin OutputOption output,
             @Mixin TopicName topic,
             @Option(
-                            names = "--partitions",
+                            names = {"-p", "--partitions"},
                             paramLabel = "N",
                             defaultValue = "1",
                             description = "Number of partitions. Default: 1.")
@@ -46,6 +55,7 @@ final class TopicCommand {
             @Option(
                             names = "--durability",
                             paramLabel = "LEVEL",
+                            completionCandidates = Levels.class,
                             description = "What an acknowledged message survives. replicated (default): a crash of the"
                                     + " server. persisted: a power failure as well.")
                     @Nullable
@@ -53,6 +63,7 @@ final class TopicCommand {
             @Option(
                             names = {"--consumer-offset-durability", "--offset-durability"},
                             paramLabel = "LEVEL",
+                            completionCandidates = Levels.class,
                             description =
                                     "The same for stored consumer offsets. Default: replicated, whatever --durability says.")
                     @Nullable
@@ -61,7 +72,7 @@ final class TopicCommand {
                             names = {"-c", "--option"},
                             paramLabel = "KEY=VALUE",
                             description = "An option of the topic, for example -c message_expiry='7 days' or"
-                                    + " -c segment_size='128 MiB'. GET /options/topic lists all options.")
+                                    + " -c segment_size='128 MiB'. 'topic show' lists all options.")
                     @Nullable
                     Map<String, String> options)
             throws IOException, InterruptedException {
@@ -87,31 +98,19 @@ final class TopicCommand {
 
     /** The body of a request that creates a topic. */
     static Map<String, Object> newTopic(String name, int partitions, Map<String, String> options) {
-        return Map.of(
-                "name",
-                name,
-                "partitions_count",
-                partitions,
-                "compression_algorithm",
-                "none",
-                "message_expiry",
-                0,
-                "max_topic_size",
-                0,
-                "options",
-                options);
+        return Map.of("name", name, "partitions_count", partitions, "options", options);
     }
 
     private static String option(JsonNode topic, String key) {
         return topic.path("options").path(key).path("value").asString("");
     }
 
-    @Command(description = "Lists the topics of a stream.")
+    @Command(aliases = "ls", description = "Lists the topics of a stream.")
     void list(
             @Mixin ServerOptions server,
             @Mixin OutputOption output,
             @Parameters(paramLabel = "STREAM", description = "Name or ID of the stream.") String stream)
-            throws IOException, InterruptedException {
+            throws IOException {
         try (ServerClient client = server.connect()) {
             // The topics of a missing stream are an empty list. This request fails when the stream does not exist.
             client.get(ServerClient.path("streams", stream));
@@ -120,28 +119,100 @@ final class TopicCommand {
         }
     }
 
-    private static List<String> row(JsonNode topic) {
+    static List<String> row(JsonNode topic) {
         return List.of(
                 topic.path("id").asString(),
                 topic.path("name").asString(),
                 topic.path("partitions_count").asString(),
                 topic.path("messages_count").asString(),
-                topic.path("size").asString(),
+                Output.size(topic.path("size")),
                 option(topic, DURABILITY),
                 option(topic, OFFSET_DURABILITY));
     }
 
-    @Command(description = "Shows a topic, its options and its partitions.")
-    void show(@Mixin ServerOptions server, @Mixin OutputOption output, @Mixin TopicName topic)
-            throws IOException, InterruptedException {
+    @Command(aliases = "describe", description = "Shows a topic, its options and its partitions.")
+    void show(@Mixin ServerOptions server, @Mixin OutputOption output, @Mixin TopicName topic) throws IOException {
         try (ServerClient client = server.connect()) {
             JsonNode found = client.get(topic.path());
-            output.print(found, found.toPrettyString());
+            output.print(
+                    found,
+                    summary("Topic", found) + PARTITIONS.text(found.path("partitions"), TopicCommand::partition));
         }
     }
 
+    /** The name, contents and options of a topic or a stream, followed by an empty line. */
+    static String summary(String kind, JsonNode resource) {
+        JsonNode options = resource.path("options");
+        return Output.heading(kind + " " + resource.path("name").asString(), resource) + "\n"
+                + Output.count(resource.path("messages_count").asLong(0), "message") + ", "
+                + Output.size(resource.path("size")) + "\n\n"
+                + (options.isEmpty() ? "" : OPTIONS.text(options.properties(), TopicCommand::optionRow) + "\n\n");
+    }
+
+    private static List<String> optionRow(Map.Entry<String, JsonNode> option) {
+        JsonNode setting = option.getValue();
+        return List.of(
+                option.getKey(),
+                readable(option.getKey(), setting.path("value").asString("")),
+                setting.path("explicit").asBoolean(false) ? "set" : "default");
+    }
+
+    private static String readable(String key, String value) {
+        if (!value.matches("[0-9]{1,18}")) {
+            return value.equals(UNLIMITED) ? "unlimited" : value;
+        }
+        return switch (key) {
+            case "message_expiry" -> retention(Long.parseLong(value));
+            case "max_topic_size", "segment_size", "size_of_messages_required_to_save" -> Output.size(
+                    Long.parseLong(value));
+            default -> value;
+        };
+    }
+
+    /** In the largest unit that needs no rounding. */
+    private static String retention(long micros) {
+        TimeUnit unit = Stream.of(TimeUnit.DAYS, TimeUnit.HOURS, TimeUnit.MINUTES, TimeUnit.SECONDS)
+                .filter(one -> micros % one.toMicros(1) == 0)
+                .findFirst()
+                .orElse(TimeUnit.MICROSECONDS);
+        return Output.count(
+                micros / unit.toMicros(1), unit.name().toLowerCase(Locale.ROOT).replaceFirst("s$", ""));
+    }
+
+    private static List<String> partition(JsonNode partition) {
+        long messages = partition.path("messages_count").asLong(0);
+        return List.of(
+                partition.path("id").asString(),
+                Long.toString(messages),
+                messages == 0 ? "-" : partition.path("current_offset").asString(),
+                partition.path("segments_count").asString(),
+                Output.size(partition.path("size")));
+    }
+
+    @Command(description = "Lists the consumers and groups of a topic, with their stored offsets and lag.")
+    void consumers(@Mixin ServerOptions server, @Mixin OutputOption output, @Mixin TopicName topic) throws IOException {
+        try (ServerClient client = server.connect()) {
+            JsonNode found = client.get(topic.path() + "/consumers");
+            output.print(found, CONSUMERS.text(found.path("consumers"), TopicCommand::consumer));
+            if (found.path("more").asBoolean(false)) {
+                output.note("There are more consumers than the server lists.");
+            }
+        }
+    }
+
+    private static List<String> consumer(JsonNode position) {
+        return List.of(
+                position.path(position.hasNonNull("consumer_name") ? "consumer_name" : "consumer_id")
+                        .asString(),
+                position.path("consumer_kind").asString().replace('_', ' '),
+                position.path("partition_id").asString(),
+                position.path("stored_offset").asString(),
+                position.path("current_offset").asString(),
+                position.path("lag").asString());
+    }
+
     @Command(
-            description = "Changes a topic. What is not named stays as it is.",
+            description = "Changes a topic. Options that you don't name keep their values.",
             footer = "Example: keptlog topic update shop orders -c message_expiry='30 days' --reset max_topic_size")
     void update(
             @Mixin ServerOptions server,
@@ -152,7 +223,7 @@ final class TopicCommand {
             @Option(
                             names = {"-c", "--option"},
                             paramLabel = "KEY=VALUE",
-                            description = "An option of the topic. GET /options/topic tells which can be changed.")
+                            description = "An option to change, such as message_expiry or max_topic_size.")
                     @Nullable
                     Map<String, String> options,
             @Option(names = "--reset", paramLabel = "KEY", description = "An option that returns to its default.")

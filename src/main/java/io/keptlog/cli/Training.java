@@ -25,6 +25,9 @@ final class Training {
             "explain s t",
             "stream list",
             "topic list s",
+            "topic show s t",
+            "topic create s t",
+            "health",
             "tail s t --no-follow",
             "consume s t --consumer c --count 1",
             "produce s t");

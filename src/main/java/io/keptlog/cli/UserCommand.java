@@ -11,11 +11,13 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 
 @Command(
@@ -27,7 +29,7 @@ final class UserCommand {
     private static final Table USERS = new Table("ID", "NAME", "STATUS");
     private static final String USER = "Name or ID of the user.";
     private static final String PERMISSIONS =
-            "File with permissions as JSON, in the form that 'keptlog user show' prints them.";
+            "JSON file such as {\"global\": {\"send_messages\": true}}, or the output of 'keptlog user show -o json'.";
 
     @Command(description = "Creates a user.")
     void create(
@@ -59,11 +61,16 @@ final class UserCommand {
     }
 
     private static JsonNode json(Path file) throws IOException {
-        return Output.JSON.readTree(Files.readAllBytes(file));
+        try {
+            JsonNode content = Output.JSON.readTree(Files.readAllBytes(file));
+            return content.has("permissions") ? content.path("permissions") : content;
+        } catch (JacksonException e) {
+            throw new IOException(file + " is not valid JSON.", e);
+        }
     }
 
-    @Command(description = "Lists all users.")
-    void list(@Mixin ServerOptions server, @Mixin OutputOption output) throws IOException, InterruptedException {
+    @Command(aliases = "ls", description = "Lists all users.")
+    void list(@Mixin ServerOptions server, @Mixin OutputOption output) throws IOException {
         try (ServerClient client = server.connect()) {
             output.print(client.get("/users"), USERS, UserCommand::row);
         }
@@ -76,16 +83,39 @@ final class UserCommand {
                 user.path("status").asString());
     }
 
-    @Command(description = "Shows a user and its permissions.")
+    @Command(aliases = "describe", description = "Shows a user and its permissions.")
     void show(
             @Mixin ServerOptions server,
             @Mixin OutputOption output,
             @Parameters(paramLabel = "USER", description = USER) String user)
-            throws IOException, InterruptedException {
+            throws IOException {
         try (ServerClient client = server.connect()) {
             JsonNode found = client.get(ServerClient.path("users", user));
-            output.print(found, found.toPrettyString());
+            output.print(found, describe(found));
         }
+    }
+
+    private static String describe(JsonNode user) {
+        var text =
+                new StringBuilder(Output.heading("User " + user.path("username").asString(), user));
+        text.append("\nStatus: " + user.path("status").asString());
+        text.append("\nGlobal permissions: " + granted(user.at("/permissions/global")));
+        for (var stream : user.at("/permissions/streams").properties()) {
+            text.append("\nStream " + stream.getKey() + ": " + granted(stream.getValue()));
+            for (var topic : stream.getValue().path("topics").properties()) {
+                text.append("\n  Topic " + topic.getKey() + ": " + granted(topic.getValue()));
+            }
+        }
+        return text.toString();
+    }
+
+    private static String granted(JsonNode permissions) {
+        String names = permissions
+                .propertyStream()
+                .filter(one -> one.getValue().booleanValue(false))
+                .map(Map.Entry::getKey)
+                .collect(Collectors.joining(", "));
+        return names.isEmpty() ? "none" : names;
     }
 
     @Command(description = "Replaces the permissions of a user.")
@@ -106,8 +136,13 @@ final class UserCommand {
     void delete(
             @Mixin ServerOptions server,
             @Mixin OutputOption output,
-            @Parameters(paramLabel = "USER", description = USER) String user)
+            @Parameters(paramLabel = "USER", description = USER) String user,
+            @Option(names = "--yes", description = "Confirm the deletion.") boolean sure)
             throws IOException, InterruptedException {
+        if (!sure) {
+            throw new ServerCommand.Misuse(
+                    "Nothing was deleted. Add --yes to delete user " + user + " and its tokens.");
+        }
         try (ServerClient client = server.connect()) {
             client.delete(ServerClient.path("users", user));
             output.printDone("deleted", user, "Deleted user " + user + ".");

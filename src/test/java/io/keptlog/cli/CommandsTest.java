@@ -14,6 +14,7 @@ import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
@@ -23,6 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
+import picocli.CommandLine.Model.CommandSpec;
 
 class CommandsTest {
     @Test
@@ -44,7 +46,7 @@ class CommandsTest {
 
     @Test
     void helpAndVersionAreAnsweredInsteadOfAServer() {
-        for (String option : List.of("--help", "-h", "--version", "-V")) {
+        for (String option : List.of("help", "version", "--help", "-h", "--version", "-V")) {
             assertThat(Commands.run(option)).as(option).hasValue(0);
         }
         PrintStream before = System.out;
@@ -52,7 +54,7 @@ class CommandsTest {
         System.setOut(new PrintStream(caught, true, StandardCharsets.UTF_8));
         try {
             assertThat(Commands.run("--version")).hasValue(0);
-            assertThat(Commands.run("verify", "--version")).hasValue(0);
+            assertThat(Commands.run("topic", "list", "--version")).hasValue(0);
         } finally {
             System.setOut(before);
         }
@@ -92,7 +94,7 @@ class CommandsTest {
     @Test
     void healthIsZeroOnlyWhenTheServerAnswers200() throws IOException {
         HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-        server.createContext("/up", exchange -> {
+        server.createContext("/up/actuator/health/liveness", exchange -> {
             exchange.sendResponseHeaders(200, -1);
             exchange.close();
         });
@@ -144,43 +146,95 @@ class CommandsTest {
     }
 
     @Test
-    void whatManagesAServerPrintsJsonOnRequest(@TempDir Path directory) throws IOException {
-        String token = Files.writeString(directory.resolve("token"), "secret\n").toString();
-        assertThat(Stream.of("stream", "topic", "user", "token", "recovery")
-                        .flatMap(group ->
-                                Commands.commands().getSubcommands().get(group).getSubcommands().values().stream()))
-                .allSatisfy(command ->
-                        assertThat(command.getCommandSpec().optionsMap()).containsKey("-o"));
+    void everyCommandWithAResultPrintsJsonOnRequest(@TempDir Path directory) throws IOException {
+        assertThat(withSubcommands(Commands.commands())
+                        .map(CommandLine::getCommandSpec)
+                        .filter(command -> !command.usageMessage().hidden() && command.findOption("-o") == null)
+                        .map(CommandSpec::name))
+                .containsOnly(
+                        "keptlog",
+                        "stream",
+                        "topic",
+                        "user",
+                        "token",
+                        "recovery",
+                        "profile",
+                        "completion",
+                        "dev-cluster");
+        assertThat(printed(directory, "", "topic delete shop orders --yes -o json"))
+                .isEqualToIgnoringNewLines("{\"deleted\":\"shop/orders\"}");
+        assertThat(printed(directory, "", "health --timeout-millis 60000 -o json"))
+                .startsWith("{\"alive\":true,");
+    }
 
+    @Test
+    void showPrintsTextWithTheUnitsOfTheConsole(@TempDir Path directory) throws IOException {
+        String topic =
+                """
+                {"name": "orders", "size": "4.9 MB", "messages_count": 1, "options": {
+                  "message_expiry": {"value": "129600000000", "explicit": true}, "max_topic_size": {"value": "18446744073709551615"}}}
+                """;
+        assertThat(printed(directory, topic, "topic describe shop orders"))
+                .containsIgnoringWhitespaces(
+                        "1 message, 4.7 MiB", "message_expiry 36 hours set", "max_topic_size unlimited default");
+        assertThat(printed(directory, "[" + topic + "]", "stream ls")).contains("4.7 MiB");
+        String user =
+                """
+                {"permissions": {"global": {"read_users": false}, "streams": {"4": {"topics": {"2": {"send_messages": true}}}}}}
+                """;
+        assertThat(printed(directory, user, "user show anna"))
+                .contains("Global permissions: none", "Stream 4: none", "Topic 2: send_messages");
+        String consumers =
+                """
+                {"consumers": [{"consumer_id": 17, "consumer_name": "billing", "lag": 5}]}
+                """;
+        assertThat(printed(directory, consumers, "topic consumers shop orders")).containsPattern("billing +5");
+    }
+
+    @Test
+    void aMistakeIsExplainedInAFewLines(@TempDir Path directory) throws IOException {
+        assertThat(told("tail", "shop"))
+                .contains("'TOPIC'", "keptlog tail --help")
+                .hasLineCount(3);
+        assertThat(told("topics")).startsWith("Unknown command 'topics'.");
+        assertThat(told("-o", "json", "stream", "list")).contains("Options come after the command");
+        assertThat(told("stream", "list", "--token-file", "absent")).startsWith("File not found: absent");
+        assertThat(told("user", "delete", "anna")).contains("Add --yes");
+        String file = Files.writeString(directory.resolve("file"), "{\n").toString();
+        assertThat(told("user", "permissions", "anna", file, "--token-file", file))
+                .contains("is not valid JSON");
+        assertThat(printed(directory, "<html>", "stream list"))
+                .contains("a Keptlog server?")
+                .hasLineCount(1);
+    }
+
+    /** Standard output and error of a command whose server always gives this reply. */
+    private static String printed(Path directory, String reply, String command) throws IOException {
+        Path token = Files.writeString(directory.resolve("token"), "secret\n");
         HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.createContext("/", exchange -> {
-            exchange.sendResponseHeaders(204, -1);
+            exchange.sendResponseHeaders(200, 0);
+            exchange.getResponseBody().write(reply.getBytes(StandardCharsets.UTF_8));
             exchange.close();
         });
         server.start();
-        PrintStream before = System.out;
+        var arguments = new ArrayList<>(List.of(command.split(" ")));
+        arguments.addAll(List.of(
+                "--token-file=" + token,
+                "--url=http://127.0.0.1:" + server.getAddress().getPort()));
+        PrintStream out = System.out;
+        PrintStream err = System.err;
         var printed = new ByteArrayOutputStream();
         System.setOut(new PrintStream(printed, true, StandardCharsets.UTF_8));
+        System.setErr(System.out);
         try {
-            String url = "http://127.0.0.1:" + server.getAddress().getPort();
-            assertThat(Commands.run(
-                            "topic",
-                            "delete",
-                            "shop",
-                            "orders",
-                            "--yes",
-                            "-o",
-                            "json",
-                            "--token-file",
-                            token,
-                            "--url",
-                            url))
-                    .hasValue(0);
+            assertThat(Commands.run(arguments.toArray(String[]::new))).isPresent();
         } finally {
-            System.setOut(before);
+            System.setOut(out);
+            System.setErr(err);
             server.stop(0);
         }
-        assertThat(printed.toString(StandardCharsets.UTF_8)).isEqualToIgnoringNewLines("{\"deleted\":\"shop/orders\"}");
+        return printed.toString(StandardCharsets.UTF_8);
     }
 
     private static Stream<CommandLine> withSubcommands(CommandLine command) {

@@ -4,6 +4,7 @@ package io.keptlog.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpServer;
+import io.keptlog.system.harness.Shell;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -14,6 +15,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -21,6 +23,10 @@ class CompletionCommandTest {
     private static List<String> completed(String... words) {
         List<String> arguments = new ArrayList<>(List.of("complete", "--"));
         arguments.addAll(List.of(words));
+        return printed(arguments);
+    }
+
+    private static List<String> printed(List<String> arguments) {
         PrintStream before = System.out;
         var caught = new ByteArrayOutputStream();
         System.setOut(new PrintStream(caught, true, StandardCharsets.UTF_8));
@@ -38,6 +44,9 @@ class CompletionCommandTest {
         assertThat(completed("topic", "cr")).containsExactly("create");
         assertThat(completed("topic", "list", "--out")).containsExactly("--output");
         assertThat(completed("topic", "list", "-o", "")).containsExactly("text", "json");
+        assertThat(completed("topic", "list", "--output=j")).containsExactly("--output=json");
+        assertThat(completed("topic", "create", "--durability", "p")).containsExactly("persisted");
+        assertThat(completed("topic", "l")).as("aliases").containsExactly("list");
         assertThat(completed("completion", "")).containsExactly("bash", "zsh", "fish");
         assertThat(completed("complet")).as("hidden commands").containsExactly("completion");
     }
@@ -65,5 +74,18 @@ class CompletionCommandTest {
             server.stop(0);
         }
         assertThat(completed("tail", "--url", url, "--token-file", token, "")).isEmpty();
+    }
+
+    @Test
+    void bashKeepsUrlsAndNamesWithSpacesWhole() {
+        Assumptions.assumeTrue(Shell.has("bash"));
+        String script = String.join("\n", printed(List.of("completion", "bash")));
+        String tab =
+                """
+                keptlog() { [ "$5|$6|$7" = 'http://host:1|my shop|' ] && echo 'new orders'; }
+                COMP_LINE="keptlog tail --url http://host:1 'my shop' " COMP_POINT=99 _keptlog
+                echo "${COMPREPLY[@]}"
+                """;
+        assertThat(Shell.run("bash", "-c", script + "\n" + tab).strip()).isEqualTo("new\\ orders");
     }
 }

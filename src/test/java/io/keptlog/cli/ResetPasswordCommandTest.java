@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -81,9 +82,9 @@ class ResetPasswordCommandTest {
     @Test
     void aRandomPasswordIsPrintedOnceAndWorks() {
         aStoreWithAUser();
-        Run run = run("", "iggy");
+        Run run = run("", "iggy", "-o", "json");
         assertThat(run.exitCode()).as(run.output()).isEqualTo(ResetPasswordCommand.DONE);
-        String password = run.output().strip().replaceFirst(".* is ", "");
+        String password = Output.JSON.readTree(run.output()).path("password").asString();
         assertThat(isPassword(password)).isTrue();
         assertThat(isPassword("forgotten")).isFalse();
     }
@@ -120,5 +121,14 @@ class ResetPasswordCommandTest {
         assertThat(SharedOptions.DataDirOption.defaultDirectory(Map.of())).isEqualTo(Path.of("./data"));
         assertThat(SharedOptions.DataDirOption.defaultDirectory(Map.of("KEPTLOG_DATA_DIR", "/var/lib/keptlog")))
                 .isEqualTo(Path.of("/var/lib/keptlog"));
+    }
+
+    @Test
+    void rootLeavesTheDirectoryOfAnotherUserAlone() throws Exception {
+        Assumptions.assumeTrue("root".equals(System.getProperty("user.name")), "needs root");
+        aStoreWithAUser();
+        Files.setAttribute(directory.resolve("format"), "unix:uid", 10001);
+        assertThat(run("", "iggy").output()).contains("Run the command as that user.");
+        assertThat(isPassword("forgotten")).isTrue();
     }
 }

@@ -36,7 +36,8 @@ class BenchCommandIT {
                     + " --warm-up 0 --connections 4 --batch 2 --size 100" + " --json " + results + " --workload ";
             for (String workload : List.of(
                     "produce --count 50 --duration 0", "poll --duration 1", "end-to-end --rate 50 --duration 1")) {
-                Shell.Outcome outcome = bench(common + workload);
+                Shell.Outcome outcome = bench(common + workload + " -o json");
+                assertThat(Files.readString(results)).contains(outcome.output());
                 assertThat(outcome.exitCode()).as(outcome.output()).isZero();
             }
             assertThat(server.client().get("/streams").expect(200).json()).isEmpty();

@@ -54,7 +54,7 @@ class CommandsIT {
                 segment, PartitionFiles.frames(segment).get(DAMAGED_FRAME).position() + 150);
         boolean repaired = false;
         List<String> commands = documented();
-        for (String name : List.of("verify", "verify --json", "dump", "repair", "drill")) {
+        for (String name : List.of("verify", "verify -o json", "dump", "repair", "drill")) {
             assertThat(commands).as(name).anyMatch(c -> c.contains("keptlog.jar " + name));
         }
         for (String command : commands) {
@@ -63,7 +63,12 @@ class CommandsIT {
             boolean findsDamage = command.contains(" verify ") && !repaired;
             assertThat(outcome.exitCode()).as(command + "\n" + outcome.output()).isEqualTo(findsDamage ? 1 : 0);
             repaired |= command.contains(" repair ") && !command.contains("--dry-run");
-            if (command.endsWith("--json")) {
+            if (command.contains("--dry-run -o json")) {
+                assertThat(outcome.output())
+                        .contains("\"outcome\":\"would_repair\"", "\"from_offset\":" + DAMAGED_FRAME);
+            } else if (command.contains(" drill ")) {
+                assertThat(outcome.output()).contains("{\"kept\":true,");
+            } else if (command.contains("verify -o json")) {
                 JsonNode report = JsonMapper.shared().readTree(outcome.output());
                 assertThat(report.path("findings").isArray()).isTrue();
                 assertThat(report.path("in_use").asBoolean(true)).isFalse();
