@@ -47,7 +47,7 @@ final class CatalogLookup {
         if (found == null) {
             throw new KeptlogException(
                     missing == Missing.PLAIN ? ErrorCode.NOT_FOUND : ErrorCode.TOPIC_ID_NOT_FOUND,
-                    "Topic " + text(topic) + " not found in stream " + text(stream) + ".",
+                    "Topic " + text(topic) + " not found in this stream.",
                     "topic_id");
         }
         return found;
