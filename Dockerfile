@@ -37,6 +37,9 @@ COPY --from=trained /app/keptlog.aot /app/keptlog.aot
 COPY LICENSE /app/LICENSE
 # The volume takes over the owner of this directory.
 RUN install -d -o 10001 -g 10001 -m 0750 /data
+# For `docker exec NAME keptlog …`.
+RUN printf '#!/bin/sh\nexec /opt/jre/bin/java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -jar /app/keptlog.jar "$@"\n' > /usr/local/bin/keptlog \
+ && chmod 0755 /usr/local/bin/keptlog
 USER 10001:10001
 WORKDIR /app
 VOLUME /data

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Tries the cluster of compose.yaml before a release: writes a message, loses a bookie that has it, writes and reads, takes everything down
+# Tries compose.yaml before a release. One node must keep a message when it is killed.
+# In the cluster, it writes a message, loses a bookie that has it, writes and reads, takes everything down
 # and up again, and reads. Removes its containers and volumes at the end. It takes two to five minutes.
 #
 #   docker build -t keptlog .        the brokers' image, from this directory
@@ -9,7 +10,7 @@
 #
 # `bench/compose.sh distribution` makes only the directory with the jars, for bench/runbooks.py.
 #
-# Needs curl, Docker Compose 2.23.1 or later, and the ports 3001 and 3002. With podman: `podman system service`, and DOCKER_HOST with its socket.
+# Needs curl, Docker Compose 2.23.1 or later, and the ports 3000 to 3002. With podman: `podman system service`, and DOCKER_HOST with its socket.
 # The stand-ins need Maven and the base image of Dockerfile, and contain the jars of BookKeeper's distribution.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -96,8 +97,23 @@ if [ $# -gt 0 ]; then
 fi
 
 trap 'cluster logs --tail 20; cluster down --volumes' EXIT
-up
 json='Content-Type: application/json'
+
+one_node() {
+    cluster up --detach keptlog
+    curl -sf -o /dev/null --retry 60 --retry-delay 1 --retry-all-errors http://127.0.0.1:3000/actuator/health/readiness
+}
+one_node
+cluster exec -T keptlog keptlog stream create shop
+cluster exec -T keptlog keptlog topic create shop orders
+echo alone | cluster exec -T keptlog keptlog produce shop orders
+cluster kill keptlog
+cluster down
+one_node
+[ "$(call -H 'Accept: application/octet-stream' "http://127.0.0.1:3000/$topic/messages?kind=first")" = alone ]
+cluster down
+
+up
 call http://127.0.0.1:3001/streams -H "$json" -d '{"name": "shop"}'
 call http://127.0.0.1:3001/streams/shop/topics -H "$json" -d '{
     "name": "orders", "partitions_count": 1, "compression_algorithm": "none", "message_expiry": 0, "max_topic_size": 0,

@@ -212,16 +212,15 @@ public final class BookKeeperStore implements AutoCloseable {
      * restart is stopped as soon as this one is ready.
      */
     public void takePartitions() {
-        var joined = CompletableFuture.supplyAsync(
+        var joined = CompletableFuture.runAsync(
                         () -> {
                             if (brokers.live().size() > 1) {
                                 // Others serve this broker's share until it is warm.
                                 rehearse();
                             }
-                            return balancer.resume();
                         },
                         executor)
-                .thenCompose(resumed -> resumed);
+                .thenCompose(warm -> balancer.resume());
         try {
             Deadline.inMillis(JOIN_MILLIS).get(joined);
         } catch (ExecutionException | TimeoutException e) {

@@ -3,6 +3,7 @@ package io.keptlog.storage.journal;
 
 import io.keptlog.domain.Limits;
 import io.keptlog.storage.file.ChecksummedFile;
+import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.StoreFile;
 import io.keptlog.storage.journal.JournalFile.Frame;
@@ -11,6 +12,7 @@ import io.keptlog.storage.journal.JournalRecovery.LoadedJournal.Condition;
 import io.keptlog.storage.journal.JournalRecovery.ScannedFile.Verdict;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -247,6 +249,12 @@ public final class JournalRecovery {
             MemorySegment bytes;
             try {
                 bytes = read(files, path);
+            } catch (AccessDeniedException e) {
+                // Not damage: going on without the file would lose what is in it.
+                throw new DataDirectoryException(
+                        "this user may not read " + path
+                                + "; give all files of the data directory to the server's user (chown -R)",
+                        e);
             } catch (IOException e) {
                 return unreadable(path, generation, 0, "cannot be read: " + e.getMessage());
             }

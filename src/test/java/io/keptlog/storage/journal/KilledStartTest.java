@@ -2,6 +2,7 @@
 package io.keptlog.storage.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.ConsumerKey.Kind;
@@ -19,6 +20,7 @@ import io.keptlog.storage.file.FaultyFiles;
 import io.keptlog.storage.file.SimulatedFiles;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -80,6 +82,26 @@ class KilledStartTest {
             }
         }
         assertThat(killed).as("the kills reached the start").isBetween(10, CHANGES_OF_A_START - 1);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"reports", "offsets"})
+    void aJournalThatThisUserMayNotReadStopsTheStartAndStaysAsItIs(String journal) {
+        try (var machine = new JournalMachine(1, SimulatedFiles.Options.HARSH)) {
+            prepare(machine);
+            assertThatThrownBy(() -> machine.start(files -> files.failFrom(
+                            FaultyFiles.Call.READ,
+                            path -> isJournal(path, journal),
+                            1,
+                            () -> new AccessDeniedException(journal))))
+                    .hasMessageContaining("this user may not read");
+            machine.kill();
+
+            machine.start();
+
+            assertThat(machine.reports.list()).containsExactly(PRECIOUS);
+            assertThat(machine.offsets.get(PARTITION, CONSUMER)).hasValue(7);
+        }
     }
 
     private static void prepare(JournalMachine machine) {
