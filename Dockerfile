@@ -46,8 +46,7 @@ VOLUME /data
 EXPOSE 3000
 ENV SERVER_ADDRESS=0.0.0.0 \
     SERVER_PORT=3000 \
-    KEPTLOG_DATA_DIR=/data \
-    JAVA_TOOL_OPTIONS=""
+    KEPTLOG_DATA_DIR=/data
 HEALTHCHECK --interval=15s --timeout=5s --start-period=60s --retries=3 \
     CMD ["/opt/jre/bin/java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx32m", "-jar", "/app/keptlog.jar", "health"]
 # The heap gets two fifths of the container's memory. The JVM takes about 170 MB besides, the health check some; the rest is for pages of

@@ -32,6 +32,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 JAVA = shutil.which("java", path=os.environ.get("JAVA_HOME", "/usr/lib/jvm/temurin-25-jdk-amd64") + "/bin") or "java"
 AUTHORIZATION = "Basic " + base64.b64encode(b"root:root-pass-1").decode()
 WARM_UP_SECONDS = 30
+WARM_UP_MORE_MAX = 30
 MESSAGE_BYTES = 256
 
 
@@ -77,8 +78,17 @@ class Process:
         with urllib.request.urlopen(request, timeout=30) as reply:
             return reply.read()
 
-    def processor_seconds(self):
-        fields = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text().rsplit(")", 1)[1].split()
+    def compiler_seconds(self):
+        seconds = 0
+        for thread in pathlib.Path(f"/proc/{self.process.pid}/task").iterdir():
+            # A thread may end at any time.
+            with contextlib.suppress(OSError):
+                if "Compiler" in (thread / "comm").read_text():
+                    seconds += self.processor_seconds(f"task/{thread.name}/stat")
+        return seconds
+
+    def processor_seconds(self, file="stat"):
+        fields = pathlib.Path(f"/proc/{self.process.pid}/{file}").read_text().rsplit(")", 1)[1].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
     def close(self):
@@ -228,6 +238,12 @@ def measure(loads, connections, seconds, rounds, warm_up):
     """The medians of several rounds, in which the loads take turns."""
     for load in loads.values():
         load.run(connections, 2 if isinstance(load.server, DurableStreams) else warm_up)
+        # On few cores, the compilers may need longer.
+        for _ in range(WARM_UP_MORE_MAX):
+            before = load.server.compiler_seconds()
+            load.run(connections, 2)
+            if load.server.compiler_seconds() - before < 0.05:
+                break
     results = {name: [] for name in loads}
     for turn in range(rounds):
         for name in list(loads)[::1 if turn % 2 else -1]:

@@ -2,6 +2,7 @@
 package io.keptlog.cli;
 
 import io.keptlog.cli.SharedOptions.OutputOption;
+import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.tools.Dumper;
 import io.keptlog.storage.tools.Dumper.Range;
@@ -75,7 +76,7 @@ final class DumpCommand implements Callable<Integer> {
             }
             try {
                 Dumper.dump(FileLayer.system(), path, range, values -> System.out.println(line(values)));
-            } catch (IOException | IllegalArgumentException e) {
+            } catch (IOException | DataDirectoryException | IllegalArgumentException e) {
                 return Output.refuse("Can't print the file", String.valueOf(e.getMessage()), UNREADABLE);
             }
         }

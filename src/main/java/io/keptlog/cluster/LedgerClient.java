@@ -70,6 +70,8 @@ final class LedgerClient implements AutoCloseable {
         conf.setReadEntryTimeout(addTimeoutSeconds);
         conf.setTimeoutMonitorIntervalSec(1);
         conf.setStickyReadsEnabled(true);
+        // By default, a ledger takes 5,000 entries a second, and the thread that other ledgers share sleeps for it.
+        conf.setThrottleValue(0);
         // Without a spare for a dead bookie, a ledger goes on as long as its write sets still reach Qa. LedgerLog then
         // starts the next ledger on a complete ensemble.
         conf.setDelayEnsembleChange(true);

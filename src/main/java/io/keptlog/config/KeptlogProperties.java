@@ -132,7 +132,7 @@ public record KeptlogProperties(
             @DefaultValue("2") int ensembleSize,
             @DefaultValue("2") int writeQuorum,
             @DefaultValue("2") int ackQuorum,
-            @DefaultValue("8s") Duration sessionTimeout,
+            @DefaultValue("4s") Duration sessionTimeout,
             @Nullable DataSize pendingBytes,
             @DefaultValue("8MB") DataSize auditRate,
             @DefaultValue("2") int minRacksPerWriteQuorum,

@@ -42,6 +42,8 @@ class ClusterHttpTest {
                         "--keptlog.root-username=" + Client.USERNAME,
                         "--keptlog.root-password=" + Client.PASSWORD,
                         "--keptlog.cluster.metadata-uri=" + cluster.metadataUri(),
+                        // Long enough for a machine that is busy with other tests.
+                        "--keptlog.cluster.session-timeout=20s",
                         "--keptlog.cluster.broker-name=" + name);
     }
 

@@ -40,6 +40,8 @@ public final class ClusterProcesses implements AutoCloseable {
         var arguments = new ArrayList<>(
                 List.of("dev-cluster", "--bookies=" + bookieCount, "--brokers=" + brokerCount, "--port=0"));
         arguments.add("--dir=" + directory);
+        // All processes share one disk and a few cores with the test.
+        arguments.add("--broker-arg=--keptlog.cluster.session-timeout=8s");
         arguments.addAll(List.of(more));
         command = start(64, arguments, directory.resolve("dev-cluster.log"));
         Await.until("dev-cluster is ready", Duration.ofMinutes(10), () -> {

@@ -46,7 +46,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("bench")
 class HandoverBenchIT {
     private static final int PARTITIONS = Integer.getInteger("bench.partitions", 100);
-    private static final int ROUNDS = Integer.getInteger("bench.rounds", 1);
+
     /** Long enough for the JIT compilers of all processes. */
     private static final Duration WARM_UP = Duration.ofSeconds(Integer.getInteger("bench.warm.seconds", 60));
 
@@ -80,9 +80,7 @@ class HandoverBenchIT {
                 LockSupport.parkNanos(WARM_UP.toNanos());
                 List.of("broker-1", "broker-2").forEach(name -> shares.put(name, owned(name)));
                 report("nothing happens", () -> LockSupport.parkNanos(TimeUnit.SECONDS.toNanos(5)));
-                for (int round = 0; round < ROUNDS; round++) {
-                    round();
-                }
+                events();
             }
             assertKept(topic);
         } finally {
@@ -92,7 +90,7 @@ class HandoverBenchIT {
         System.out.println(String.join("\n", table));
     }
 
-    private void round() throws Exception {
+    private void events() throws Exception {
         if (EVENTS.contains("term")) {
             report("SIGTERM", () -> {
                 cluster.signal("broker-1", "TERM");
@@ -112,7 +110,6 @@ class HandoverBenchIT {
                 cluster.signal("broker-2", "KILL");
                 calm();
             });
-            back("broker-2", "8s");
         }
     }
 

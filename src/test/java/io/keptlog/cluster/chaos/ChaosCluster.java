@@ -182,8 +182,7 @@ final class ChaosCluster implements AutoCloseable {
                         "--keptlog.cluster.metadata-uri=zk:" + String.join(",", servers),
                         "--keptlog.cluster.broker-name=" + name,
                         "--keptlog.cluster.advertised-address=" + address,
-                        "--keptlog.cluster.peer-host=" + network.host(name),
-                        "--keptlog.cluster.session-timeout=6s"));
+                        "--keptlog.cluster.peer-host=" + network.host(name)));
         awaitReady(name);
     }
 
