@@ -4005,7 +4005,7 @@ components:
           example: power_loss
         verdict:
           type: string
-          description: "kept, may_be_lost, lost, or unknown while bookies are away."
+          description: "kept, may_be_lost, lost, or unknown until copies are checked."
           example: may_be_lost
     Gap:
       type: object

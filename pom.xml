@@ -522,7 +522,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
           <!-- Tests are too short for the second compiler to pay off, and many of them mostly wait. -->
-          <argLine>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=256m -XX:+UseSerialGC @{argLine} ${keptlog.jvm} ${keptlog.test.jvm}</argLine>
+          <argLine>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=256m @{argLine} ${keptlog.jvm} ${keptlog.test.jvm}</argLine>
           <forkCount>2</forkCount>
           <groups>${included.tags}</groups>
           <excludedGroups>${excluded.tags}</excludedGroups>

@@ -221,7 +221,7 @@ class DurabilityController {
                                 example = "power_loss")
                         String failure,
                 @Schema(
-                                description = "kept, may_be_lost, lost, or unknown while bookies are away.",
+                                description = "kept, may_be_lost, lost, or unknown until copies are checked.",
                                 example = "may_be_lost")
                         String verdict,
                 AtRisk atRisk) {}
