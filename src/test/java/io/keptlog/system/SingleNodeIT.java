@@ -31,7 +31,7 @@ class SingleNodeIT {
             Client client = server.client();
             client.createStream("stream");
             assertThat(server.log()).contains("Starting AOT-processed");
-            assertThat(client.get("/v3/api-docs").expect(200).text()).contains("sendMessages", "partitions_count");
+
             client.get("/cluster/metadata").expect(200);
             client.get("/bookies").expect(412);
             client.get("/admin/v2/namespaces/public/stream/persistence").expect(412);
@@ -50,6 +50,15 @@ class SingleNodeIT {
     void aSettingThatChangesBeansTakesEffectAlthoughTheBuildHasGeneratedThem() {
         try (ServerProcess server = ServerProcess.start(directory, "--springdoc.api-docs.enabled=false")) {
             server.client().get("/v3/api-docs").expect(404);
+        }
+    }
+
+    @Test
+    void theApiDocumentIsCompleteWithGeneratedBeans() {
+        try (ServerProcess server = ServerProcess.start(directory)) {
+            assertThat(server.log()).contains("Starting AOT-processed");
+            assertThat(server.client().get("/v3/api-docs").expect(200).text())
+                    .contains("sendMessages", "partitions_count");
         }
     }
 }
