@@ -51,6 +51,9 @@ final class LedgerReader implements AutoCloseable {
     private final SharedBytes.Share unread;
     private volatile Tail tail;
 
+    /** The bookies have nothing of the ledgers before this one. */
+    private volatile long oldestLedger;
+
     /** The last confirmed entry and the end of its frame. */
     private record Tail(Place place, long endOffset) {}
 
@@ -107,7 +110,7 @@ final class LedgerReader implements AutoCloseable {
 
     /** Ledger → number of confirmed entries, oldest first, without empty ledgers. */
     NavigableMap<Long, Long> entries() {
-        return entries.get();
+        return entries.get().tailMap(oldestLedger, true);
     }
 
     /** Where the frame is that holds an offset. */
@@ -118,6 +121,41 @@ final class LedgerReader implements AutoCloseable {
         }
         StoredFrame near = recent.find(offset);
         return near != null ? near.place() : locator.atOrBefore(offset, entries(), deadline);
+    }
+
+    /**
+     * Leaves out the oldest ledgers as far as all of their bookies say that they don't have them, as after a restore of older metadata. Deletes nothing, so
+     * the next owner asks again.
+     *
+     * @return the ledgers that are left out
+     */
+    List<Long> skipLostLedgers(Deadline deadline) {
+        var lost = new ArrayList<Long>();
+        for (Map.Entry<Long, Long> ledger : entries().entrySet()) {
+            long id = ledger.getKey();
+            if (!isAbsent(() -> locator.baseOffset(id, deadline))
+                    || !isAbsent(() -> reader.one(id, ledger.getValue() - 1, deadline))) {
+                break;
+            }
+            lost.add(id);
+            oldestLedger = id + 1;
+        }
+        return lost;
+    }
+
+    private static boolean isAbsent(Runnable read) {
+        try {
+            read.run();
+            return false;
+        } catch (KeptlogException e) {
+            // BookKeeper's client returns these only if no bookie has failed in another way.
+            if (e.getCause() instanceof ExecutionException failed
+                    && (failed.getCause() instanceof BKException.BKNoSuchEntryException
+                            || failed.getCause() instanceof BKException.BKNoSuchLedgerExistsException)) {
+                return true;
+            }
+            throw e;
+        }
     }
 
     /** The offset of the oldest entry, or the end of a log without entries. */

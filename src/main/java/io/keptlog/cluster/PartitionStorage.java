@@ -18,6 +18,7 @@ import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.ProducerStates;
 import java.nio.charset.StandardCharsets;
@@ -205,7 +206,8 @@ final class PartitionStorage {
                 deadline);
         try {
             FrameChain tail = reader.openedAt();
-            long firstOffset = Math.max(trimmed.firstOffset(), reader.firstOffset(deadline));
+            Slice.Gap before = beforeFirstMessage(spec, reader, trimmed, deadline);
+            long firstOffset = before.toOffset();
             long epoch = Math.max(result(opening, deadline), tail.epoch() + 1);
             var appender = new LedgerAppender(
                     ledger,
@@ -234,11 +236,45 @@ final class PartitionStorage {
                     reader,
                     producers,
                     firstOffset,
-                    trimmed.reason());
+                    before.reason());
         } catch (RuntimeException e) {
             reader.close();
             throw e;
         }
+    }
+
+    /** The offsets that cannot be read any more, and why. Reports those that the metadata does not know to be deleted. */
+    private Slice.Gap beforeFirstMessage(
+            PartitionSpec spec, LedgerReader reader, TrimmedTail trimmed, Deadline deadline) {
+        List<Long> lost = reader.skipLostLedgers(deadline);
+        long firstOffset = Math.max(trimmed.firstOffset(), reader.firstOffset(deadline));
+        if (lost.isEmpty() || firstOffset == trimmed.firstOffset()) {
+            return new Slice.Gap(0, firstOffset, trimmed.reason());
+        }
+        if (reports.list().stream()
+                .noneMatch(r -> r.incarnation() == spec.incarnation()
+                        && r.found() == RecoveryReport.Found.MISSING_SEGMENT
+                        && r.toOffset() == firstOffset)) {
+            reports.add(lostMessages(spec, trimmed.firstOffset(), firstOffset, lost.getLast()));
+        }
+        return new Slice.Gap(0, firstOffset, Slice.Gap.Reason.DAMAGE);
+    }
+
+    private RecoveryReport lostMessages(PartitionSpec spec, long fromOffset, long toOffset, long lastLedger) {
+        return new RecoveryReport(
+                clock.instant(),
+                spec.ref(),
+                spec.incarnation(),
+                RecoveryReport.Found.MISSING_SEGMENT,
+                RecoveryReport.Action.REPORTED,
+                fromOffset,
+                toOffset,
+                -1,
+                -1,
+                true,
+                null,
+                "The bookies no longer have the oldest ledgers of this partition, up to ledger " + lastLedger
+                        + ". If you have restored a backup of ZooKeeper, they may have been deleted after that backup.");
     }
 
     private <T> CompletableFuture<T> inBackground(Supplier<T> work) {
@@ -336,11 +372,12 @@ final class PartitionStorage {
         TrimmedTail trimmed = TrimmedTail.read(info == null ? null : info.properties, spec.incarnation());
         var reader = new LedgerReader(client, spec.incarnation(), () -> entries, trimmed.chain(), readMemory, deadline);
         try {
+            Slice.Gap before = beforeFirstMessage(spec, reader, trimmed, deadline);
             return new ReadOnlyLog(
                     spec,
                     reader,
-                    Math.max(trimmed.firstOffset(), reader.firstOffset(deadline)),
-                    trimmed.reason(),
+                    before.toOffset(),
+                    before.reason(),
                     sizeBytes,
                     shortage + "; the partition is read-only until then.");
         } catch (RuntimeException e) {

@@ -31,8 +31,11 @@ import java.util.List;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.stream.IntStream;
+import org.apache.bookkeeper.client.LedgerMetadataBuilder;
+import org.apache.bookkeeper.net.BookieId;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -348,6 +351,7 @@ class LedgerLogTest {
     }
 
     @Test
+    @Tag("long")
     void aPartitionOpensWithoutItsSnapshotAndRecognisesTheRetriesOfStoredMessages() throws Exception {
         PartitionSpec spec = LedgerFixture.newSpec(Durability.PERSISTED);
         try (LedgerLog log = broker.create(spec, POLICY)) {
@@ -369,6 +373,67 @@ class LedgerLogTest {
                 .filteredOn(report -> report.incarnation() == spec.incarnation())
                 .extracting(RecoveryReport::found, RecoveryReport::fromOffset)
                 .containsExactly(tuple(RecoveryReport.Found.FORGOTTEN_PRODUCERS, 3L));
+    }
+
+    @Test
+    void aPartitionOpensWithoutItsOldestLedgerAndReportsItOnce() throws Exception {
+        PartitionSpec spec = LedgerFixture.newSpec(Durability.PERSISTED);
+        long oldest;
+        try (LedgerLog log = broker.create(spec, POLICY)) {
+            append(log, "a", "b");
+            oldest = log.openLedger();
+        }
+        try (LedgerLog log = broker.reopen(spec, POLICY)) {
+            append(log, "c");
+        }
+        assignToBookieWithoutEntries(oldest);
+
+        for (int owner = 0; owner < 2; owner++) {
+            try (LedgerLog log = broker.reopen(spec, POLICY);
+                    var slice = log.read(0, 10, 1000, Visibility.TOPIC)) {
+                assertThat(slice.gap()).isEqualTo(new Gap(0, 2, Gap.Reason.DAMAGE));
+                assertThat(readAll(log, 2)).startsWith("c");
+                assertThat(append(log, "next").baseOffset()).isEqualTo(3 + owner);
+                assertThat(log.ledgers().getFirst().ledgerId()).isEqualTo(oldest);
+                assertThat(log.sealedSegments().getFirst().endOffset()).isEqualTo(3);
+            }
+        }
+        assertThat(new ClusterReports(broker.metadata).list())
+                .filteredOn(report -> report.incarnation() == spec.incarnation())
+                .extracting(RecoveryReport::fromOffset, RecoveryReport::toOffset, RecoveryReport::acknowledgedPossible)
+                .containsExactly(tuple(0L, 2L, true));
+    }
+
+    @Test
+    void aLedgerIsNotTakenForLostWhileOneOfItsBookiesIsAway() throws Exception {
+        PartitionSpec spec = LedgerFixture.newSpec(Durability.PERSISTED);
+        long oldest;
+        try (LedgerLog log = broker.create(spec, POLICY)) {
+            append(log, "a");
+            oldest = log.openLedger();
+        }
+        try (LedgerLog log = broker.reopen(spec, POLICY)) {
+            append(log, "b");
+        }
+        assignToBookieWithoutEntries(oldest, BookieId.parse("127.0.0.1:1"));
+
+        assertThatThrownBy(() -> broker.reopen(spec, POLICY)).hasMessageContaining("cannot be read");
+        assertThat(new ClusterReports(broker.metadata).list())
+                .noneMatch(report -> report.incarnation() == spec.incarnation());
+    }
+
+    private static void assignToBookieWithoutEntries(long ledgerId, BookieId... others) throws Exception {
+        var ledgers = broker.client.context().getLedgerManager();
+        var stored = ledgers.readLedgerMetadata(ledgerId).get();
+        BookieId empty = cluster.bookies().stream()
+                .map(bookie -> BookieId.parse("127.0.0.1:" + bookie.port()))
+                .filter(id -> !stored.getValue().getEnsembleAt(0).contains(id))
+                .findFirst()
+                .orElseThrow();
+        var changed = LedgerMetadataBuilder.from(stored.getValue())
+                .replaceEnsembleEntry(0, List.of(empty, others.length == 0 ? empty : others[0]))
+                .build();
+        ledgers.writeLedgerMetadata(ledgerId, changed, stored.getVersion()).get();
     }
 
     private static void deleteAfterSnapshot(LedgerLog log) {
