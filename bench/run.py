@@ -2,17 +2,20 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures produce and poll over HTTP, side by side in one run, and prints a table of requests a second and their ratios.
 
-    bench/run.sh [--seconds 3] [--rounds 5] [--only PATTERN] [--jar JAR] [--baseline OTHER.jar] [--durable-streams BINARY] [--netty]
+    bench/run.sh [--seconds 3] [--rounds 5] [--only PATTERN] [--jar JAR] [--baseline OTHER.jar] [--netty]
+                 [--durable-streams BINARY] [--iggy BINARY] [--redis]
     bench/run.sh --start [--jar JAR]
 
 The first column is target/keptlog.jar. Beside it run a plain servlet in the same Tomcat, which is the most that this machine and this web server can
-do, and what the options name: another build, and Electric's server (cargo install durable-streams). The table is also written to target/bench.md.
+do, and what the options name: another build, Electric's server (cargo install durable-streams), Apache Iggy, and Redis.
+The table is also written to target/bench.md.
 With --start, it measures the time until the server is ready, and its first seconds under load. A keptlog.aot beside a jar is used as its cache.
 Needs wrk, a JDK 25 and an otherwise idle machine. The load generator takes a part of that machine, so only the ratios mean something.
 """
 import argparse
 import base64
 import contextlib
+import csv
 import json
 import os
 import pathlib
@@ -30,7 +33,6 @@ import zipfile
 
 HERE = pathlib.Path(__file__).resolve().parent
 JAVA = shutil.which("java", path=os.environ.get("JAVA_HOME", "/usr/lib/jvm/temurin-25-jdk-amd64") + "/bin") or "java"
-AUTHORIZATION = "Basic " + base64.b64encode(b"root:root-pass-1").decode()
 WARM_UP_SECONDS = 30
 WARM_UP_MORE_MAX = 30
 MESSAGE_BYTES = 256
@@ -50,6 +52,9 @@ def payloads(count, size):
 class Process:
     """A server on a free port, with a directory of its own; stopped when closed."""
 
+    authorization = ""
+    durabilities = ("replicated", "persisted")
+
     def __init__(self, name, command, environment=None):
         self.name = name
         self.port = free_port()
@@ -58,7 +63,8 @@ class Process:
         self.log = open(os.path.join(self.directory, "log"), "wb")
         self.process = subprocess.Popen(
             [part.format(port=self.port, directory=self.directory) for part in command],
-            env={**os.environ, **(environment or {})}, stdout=self.log, stderr=self.log)
+            env={**os.environ, **{name: value.format(port=self.port) for name, value in (environment or {}).items()}},
+            cwd=self.directory, stdout=self.log, stderr=self.log)
         self.url = f"http://127.0.0.1:{self.port}"
 
     def await_port(self):
@@ -70,11 +76,11 @@ class Process:
             except OSError:
                 if time.monotonic() > deadline or self.process.poll() is not None:
                     raise SystemExit(f"{self.name} did not start: {self.log.name}")
-                time.sleep(0.1)
+                time.sleep(0.02)
 
     def call(self, method, path, body=None, headers=None):
         request = urllib.request.Request(
-            self.url + path, method=method, data=body, headers={"Authorization": AUTHORIZATION, **(headers or {})})
+            self.url + path, method=method, data=body, headers={"Authorization": self.authorization, **(headers or {})})
         with urllib.request.urlopen(request, timeout=30) as reply:
             return reply.read()
 
@@ -102,25 +108,32 @@ class Process:
         shutil.rmtree(self.directory, ignore_errors=True)
 
 
-class Keptlog(Process):
-    def __init__(self, name, jar, options=()):
-        cache = pathlib.Path(jar).with_name("keptlog.aot")
-        options = [*options, f"-XX:AOTCache={cache}"] if cache.exists() else options
-        super().__init__(
-            name, [JAVA, "-Xmx1g", *options, "-jar", str(jar), "--server.port={port}", "--keptlog.data-dir={directory}/data"],
-            {"KEPTLOG_ROOT_USERNAME": "root", "KEPTLOG_ROOT_PASSWORD": "root-pass-1"})
-        self.topics = {}
+class IggyApi(Process):
+    """A server with Iggy's HTTP API."""
+
+    topics = 0
+
+    def log_in(self):
+        """With a token, as Iggy's clients do."""
+        login = json.loads(self.json("/users/login", {"username": "root", "password": "root-pass-1"}))
+        self.authorization = "Bearer " + login["access_token"]["token"]
 
     def topic(self, durability):
         """The messages of a new topic, so that each row starts with an empty log."""
         if not self.topics:
+            self.log_in()
             self.json("/streams", {"name": "bench"})
-        name = f"t{len(self.topics)}"
-        self.topics[name] = durability
+        else:
+            self.call("DELETE", f"/streams/bench/topics/t{self.topics}")
+        self.topics += 1
+        name = f"t{self.topics}"
         self.json("/streams/bench/topics", {
             "name": name, "partitions_count": 1, "compression_algorithm": "none", "message_expiry": 0, "max_topic_size": 0,
-            "durability": durability})
+            "options": self.options(durability)})
         return f"/streams/bench/topics/{name}/messages"
+
+    def options(self, durability):
+        return {"durability": durability}
 
     def json(self, path, value):
         return self.call("POST", path, json.dumps(value).encode(), {"Content-Type": "application/json"})
@@ -142,6 +155,49 @@ class Keptlog(Process):
         load = Load(self, "GET", query, accept=accept)
         load.reply_bytes = len(self.call("GET", query, headers={"Accept": accept}))
         return load
+
+
+class Keptlog(IggyApi):
+    def __init__(self, name, jar):
+        jar = pathlib.Path(jar).resolve()
+        cache = jar.with_name("keptlog.aot")
+        options = [f"-XX:AOTCache={cache}"] if cache.exists() else []
+        super().__init__(
+            name, [JAVA, "-Xmx1g", *options, "-jar", str(jar), "--server.port={port}", "--keptlog.data-dir={directory}/data"],
+            {"KEPTLOG_ROOT_USERNAME": "root", "KEPTLOG_ROOT_PASSWORD": "root-pass-1"})
+
+
+class Iggy(IggyApi):
+    def __init__(self, binary):
+        super().__init__("Iggy", [os.path.abspath(binary)], {
+            "IGGY_ROOT_USERNAME": "root", "IGGY_ROOT_PASSWORD": "root-pass-1", "IGGY_HTTP_ADDRESS": "127.0.0.1:{port}",
+            "IGGY_TCP_ADDRESS": f"127.0.0.1:{free_port()}", "IGGY_QUIC_ENABLED": "false", "IGGY_WEBSOCKET_ENABLED": "false"})
+
+    def options(self, durability):
+        if b"enforce_fsync" not in self.call("GET", "/options/topic"):
+            return super().options(durability)
+        # Before the release of 0.9.
+        return {"enforce_fsync": "true", "messages_required_to_save": "1"} if durability == "persisted" else {}
+
+    def poll(self, count, raw):
+        return None if raw else super().poll(count, raw)
+
+
+class Redis(Process):
+    """Redis streams, which sync every write. Not HTTP, so the load comes from redis-benchmark."""
+
+    durabilities = ("persisted",)
+
+    def __init__(self):
+        super().__init__("Redis, not HTTP", [
+            "redis-server", "--port", "{port}", "--bind", "127.0.0.1", "--save", "", "--appendonly", "yes", "--appendfsync", "always",
+            "--auto-aof-rewrite-percentage", "0"])
+
+    def produce(self, count, size, _durability):
+        return RedisLoad(self, size) if count == 1 else None
+
+    def poll(self, _count, _raw):
+        return None
 
 
 class Plain(Process):
@@ -173,8 +229,10 @@ class Plain(Process):
 class DurableStreams(Process):
     """Electric's server (cargo install durable-streams), which syncs every append before it answers."""
 
+    durabilities = ("persisted",)
+
     def __init__(self, binary):
-        super().__init__("durable-streams", [binary, "--port", "{port}", "--data-dir", "{directory}/data"])
+        super().__init__("durable-streams", [os.path.abspath(binary), "--port", "{port}", "--data-dir", "{directory}/data"])
         self.streams = 0
 
     def stream(self, content_type):
@@ -203,7 +261,7 @@ class Load:
     def __init__(self, server, method, path, body="", content_type=None, accept="application/json"):
         self.server = server
         self.url = server.url + path
-        headers = {"Authorization": AUTHORIZATION, "Accept": accept}
+        headers = {"Authorization": server.authorization, "Accept": accept}
         if content_type:
             headers["Content-Type"] = content_type
         self.script = os.path.join(server.directory, f"load{time.monotonic_ns()}.lua")
@@ -216,13 +274,32 @@ class Load:
             ["wrk", "-t1", f"-c{connections}", f"-d{seconds}", "--latency", "--timeout", "10", "-s", self.script, self.url],
             capture_output=True, text=True, check=True).stdout
         if "Non-2xx" in out or "Socket errors" in out:
-            print(f"  {self.server.name}: {out[out.index('requests in'):]}")
-        requests = int(re.search(r"(\d+) requests in", out).group(1))
+            print(f"  {self.server.name}:", *re.findall(r"\d+ requests|Non-2xx.*|Socket errors.*", out))
+        sent = int(re.search(r"(\d+) requests in", out).group(1))
+        requests = sent - sum(map(int, re.findall(r"Non-2xx.*: (\d+)", out)))
         number, unit = re.search(r"99%\s+([\d.]+)(us|ms|s)", out).groups()
         return Result(
-            float(re.search(r"Requests/sec:\s+([\d.]+)", out).group(1)),
+            float(re.search(r"Requests/sec:\s+([\d.]+)", out).group(1)) * requests / max(1, sent),
             float(number) * {"us": 0.001, "ms": 1, "s": 1000}[unit],
             (self.server.processor_seconds() - before) / max(1, requests) * 1e6)
+
+
+class RedisLoad:
+    def __init__(self, server, size):
+        self.server = server
+        self.payload = payloads(1, size)[0]
+        # redis-benchmark takes a number of requests, not a time.
+        self.rate = 2_000
+
+    def run(self, connections, seconds):
+        requests = int(self.rate * seconds)
+        before = self.server.processor_seconds()
+        out = subprocess.run(
+            f"redis-benchmark -p {self.server.port} -c {connections} -n {requests} --csv XADD s * v {self.payload}".split(),
+            capture_output=True, text=True, check=True).stdout
+        row = next(csv.DictReader(out.splitlines()))
+        self.rate = float(row["rps"])
+        return Result(self.rate, float(row["p99_latency_ms"]), (self.server.processor_seconds() - before) / requests * 1e6)
 
 
 class Result:
@@ -237,7 +314,7 @@ class Result:
 def measure(loads, connections, seconds, rounds, warm_up):
     """The medians of several rounds, in which the loads take turns."""
     for load in loads.values():
-        load.run(connections, 2 if isinstance(load.server, DurableStreams) else warm_up)
+        load.run(connections, warm_up if isinstance(load.server, (Keptlog, Plain)) else 2)
         # On few cores, the compilers may need longer.
         for _ in range(WARM_UP_MORE_MAX):
             before = load.server.compiler_seconds()
@@ -261,14 +338,13 @@ def loads_of(row, servers):
     loads = {}
     for server in servers:
         if kind == "produce":
-            # Its acknowledgements are always synced.
-            if form == "persisted" or not isinstance(server, DurableStreams):
+            if form in server.durabilities:
                 loads[server.name] = server.produce(count, 1024 if count == 1 else MESSAGE_BYTES, form)
         elif isinstance(server, Plain):
             loads[server.name] = server.poll(next(iter(loads.values())).reply_bytes)
         else:
             loads[server.name] = server.poll(count, form == "raw")
-    return loads
+    return {name: load for name, load in loads.items() if load}
 
 
 def measure_start(jar, rounds):
@@ -276,7 +352,7 @@ def measure_start(jar, rounds):
     for turn in range(rounds):
         with contextlib.closing(Keptlog("Keptlog", jar)) as server:
             server.await_port()
-            server.call("GET", "/ping", headers={"Authorization": ""})
+            server.call("GET", "/ping")
             seconds.append(time.monotonic() - server.started)
             if turn == rounds - 1:
                 load = server.produce(1, 1024, "replicated")
@@ -293,6 +369,8 @@ def main():
     parser.add_argument("--jar", default=HERE.parent / "target" / "keptlog.jar")
     parser.add_argument("--baseline", help="another build to compare with")
     parser.add_argument("--durable-streams", help="its binary, durable-streams-server")
+    parser.add_argument("--iggy", help="its binary, iggy-server")
+    parser.add_argument("--redis", action="store_true", help="also redis-server, from the path")
     parser.add_argument("--netty", action="store_true", help="also a plain Netty handler")
     parser.add_argument("--start", action="store_true", help="only the start and the first seconds")
     options = parser.parse_args()
@@ -306,12 +384,16 @@ def main():
         stack.callback(servers[0].close)
         for make in (options.baseline and (lambda: Keptlog("baseline", options.baseline)), lambda: Plain(options.jar),
                      options.netty and (lambda: Plain(options.jar, "plain Netty", "PlainNetty.java")),
+                     options.iggy and (lambda: Iggy(options.iggy)), options.redis and Redis,
                      options.durable_streams and (lambda: DurableStreams(options.durable_streams))):
             if make:
                 servers.append(make())
                 stack.callback(servers[-1].close)
         for server in servers:
             server.await_port()
+        servers[0].log_in()
+        # All servers get requests of the same size.
+        Plain.authorization = DurableStreams.authorization = servers[0].authorization
         warm = set()
         for row in ROWS:
             name = f"{row[0]} {row[1]} × {1024 if row[:2] == ('produce', 1) else MESSAGE_BYTES} B, {row[2]}, {row[3]} connections"

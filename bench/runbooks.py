@@ -2,12 +2,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Follows the runbooks of docs/cluster.md, with the configurations as they are written there, while messages are written all the time.
 
-    mvn -DskipTests package && bench/compose.sh distribution && bench/runbooks.py [OLDER.jar]
+    mvn -DskipTests package && bench/compose.sh distribution && bench/runbooks.py [--older JAR] [--format-1 JAR] [--pulsar LIB]
 
-With an older jar, the cluster begins with that one, and the restart of its brokers is an upgrade.
+With an older jar, the cluster begins with that one, and the restart of its brokers is an upgrade. With one that has the catalog's format 1, an upgrade
+from that comes first. With the directory of Pulsar's jars, a Pulsar broker uses the cluster before Keptlog arrives; it runs on the java of the path.
 Each machine is a network namespace on this one, so it needs root, and about 6 GB of memory. It takes about ten minutes. At the end, every acknowledged
 message must be there. Data and logs are in target/runbooks. JAVA_HOME must be a JDK 25.
 """
+import argparse
 import base64
 import json
 import os
@@ -15,7 +17,6 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import threading
 import time
 import urllib.error
@@ -29,6 +30,7 @@ BOOKKEEPER = str(ROOT / "target/compose/bin/bookkeeper")
 BRIDGE = "keptlog-br"
 LOGIN = "Basic " + base64.b64encode(b"root:runbook-pass-1").decode()
 TOPIC = "/streams/shop/topics/orders"
+PULSAR_TOPIC = "/persistent/public/default/other"
 PARTITIONS = 4
 
 
@@ -109,6 +111,7 @@ def until(what, condition, seconds=180):
 zookeepers = [Machine(f"zk-{i}") for i in (1, 2, 3)]
 bookies = [Machine(f"bookie-{i}") for i in (1, 2, 3, 4, 5)]
 recovery = Machine("recovery-1")
+pulsar = Machine("pulsar-1")
 brokers = [Machine(f"broker-{i}") for i in (1, 2)]
 
 
@@ -141,6 +144,20 @@ def start_broker(machine, jar=ROOT / "target/keptlog.jar"):
     settings = dict(re.findall(r"(KEPTLOG_\w+)=(\S+)", block.replace("broker-1", machine.name)))
     settings["KEPTLOG_ROOT_PASSWORD"] = "runbook-pass-1"
     machine.start(JAVA, "-Xmx400m", "-XX:TieredStopAtLevel=1", "-jar", os.path.abspath(jar), "--server.address=0.0.0.0", **settings)
+
+
+def start_pulsar():
+    java = ["java", "-Xmx400m", "-XX:TieredStopAtLevel=1", "-cp", os.path.abspath(options.pulsar) + "/*"]
+    store = "zk:zk-1:2181,zk-2:2181,zk-3:2181"
+    subprocess.run(**pulsar.command(*java, "org.apache.pulsar.PulsarClusterMetadataSetup", "--cluster", "shared", "--metadata-store", store,
+                                    "--configuration-metadata-store", store, "--web-service-url", "http://pulsar-1:3000"),
+                   check=True, capture_output=True, timeout=300)
+    (pulsar.disk / "broker.conf").write_text(f"clusterName=shared\nmetadataStoreUrl={store}\nadvertisedAddress={pulsar.ip}\nwebServicePort=3000\n")
+    pulsar.start(*java, "org.apache.pulsar.PulsarBrokerStarter", "--broker-conf", "broker.conf")
+    until("Pulsar is ready", lambda: call("/admin/v2/brokers/leaderBroker", broker=pulsar))
+    until("Pulsar has a topic", lambda: call(f"/admin/v2{PULSAR_TOPIC}", b"{}", pulsar, method="PUT") is not None)
+    call(f"/admin/v2{PULSAR_TOPIC}/subscription/keeps", b"", pulsar, method="PUT")
+    call("/topics" + PULSAR_TOPIC, b'{"messages": [{"payload": "of Pulsar"}]}', pulsar)
 
 
 def ready(broker):
@@ -239,8 +256,13 @@ def deploy():
     for machine in bookies[:4]:
         start_bookie(machine)
     recovery.start(BOOKKEEPER, "autorecovery", BOOKIE_CONF=bookie_conf(recovery), JAVA_HOME=str(Path(JAVA).parent.parent))
+    if options.pulsar:
+        start_pulsar()
     for machine in brokers:
-        start_broker(machine, *sys.argv[1:])
+        start_broker(machine, options.format_1 or options.older)
+        if options.format_1:
+            # In those versions, two first starts must not overlap.
+            until("it is ready", lambda: ready(machine))
     until("all brokers are ready", lambda: all(ready(b) for b in brokers))
     until("all bookies are up and synced", lambda: all(bookie_is_well(b) for b in bookies[:4]))
     until("all brokers are listed", lambda: len(call("/cluster/metadata")["nodes"]) == 2)
@@ -248,7 +270,6 @@ def deploy():
     call("/streams/shop/topics", json.dumps({
         "name": "orders", "partitions_count": PARTITIONS, "compression_algorithm": "none", "message_expiry": 0, "max_topic_size": 0,
         "options": {"durability": "persisted"}}).encode())
-    until("every partition has an owner", lambda: owned(["broker-1", "broker-2"]))
 
 
 def follow():
@@ -258,6 +279,18 @@ def follow():
     writer.start()
     until("messages are acknowledged", lambda: len(writer.acknowledged) > 20)
 
+    if options.format_1:
+        @runbook("Upgrade from format 1")
+        def _():
+            for broker in brokers:
+                broker.stop()
+            for broker in brokers:
+                start_broker(broker, options.older)
+            until("all brokers are ready", lambda: all(ready(b) for b in brokers))
+            write_everywhere(4)
+
+    until("every partition has an owner", lambda: owned(["broker-1", "broker-2"]))
+
     @runbook("Restart brokers")
     def _():
         for broker in brokers:
@@ -265,6 +298,18 @@ def follow():
             start_broker(broker)
             until(broker.name + " is ready", lambda: ready(broker))
             until(broker.name + " owns partitions again", lambda: owned([broker.name]))
+
+    if options.pulsar:
+        @runbook("Use an existing Pulsar cluster")
+        def _():
+            call("/admin/v2/bookies/racks-info/bookie-1:3181?group=default", b'{"rack": "rack-a"}', pulsar)
+            until("Keptlog knows Pulsar's rack", lambda: "rack-a" in json.dumps(call("/bookies")))
+            call("/bookies/bookie-2:3181/rack", b'{"rack": "rack-b"}', method="PUT")
+            until("Pulsar knows Keptlog's rack", lambda: "rack-b" in json.dumps(call("/admin/v2/bookies/racks-info", broker=pulsar)))
+            call(f"/admin/v2{PULSAR_TOPIC}/unload", b"", pulsar, method="PUT")
+            with urllib.request.urlopen(f"http://{pulsar.ip}:3000/admin/v2{PULSAR_TOPIC}/subscription/keeps/position/1", timeout=20) as reply:
+                assert b"of Pulsar" in reply.read()
+            pulsar.stop()
 
     @runbook("Restart a bookie")
     def _():
@@ -331,12 +376,15 @@ def follow():
         # The cluster goes on: partitions move and get new ledgers, and the bookies delete ledgers that the backup names.
         brokers[0].stop()
         write_everywhere(2)
+        call(TOPIC + "/partitions/0?segments_count=1", method="DELETE")
+        deleted = backed_up - stored()
+        assert deleted
         for machine in bookies[1:]:
             collect_garbage(machine)
         for machine in brokers + bookies + [recovery] + zookeepers:
             machine.stop()
         # As documented: when a broker stops, its partitions begin new ledgers, which the backup does not have.
-        writer.acknowledged &= backed_up
+        writer.acknowledged &= backed_up - deleted
         for machine in zookeepers:
             shutil.rmtree(machine.disk / "zookeeper/version-2")
             shutil.copytree(backup / "version-2", machine.disk / "zookeeper/version-2")
@@ -354,6 +402,7 @@ def follow():
         assert call(TOPIC + "/partitions/0/replication")["ledgers"][-1]["ledger_id"] > 1000
         lost = [p for p in range(PARTITIONS) if not has_offset(1, p)]
         assert len(lost) == json.dumps(call("/recovery")).count("consumer offsets of this partition are lost"), call("/recovery")
+        assert "no longer have the oldest ledgers" in json.dumps(call("/recovery")), call("/recovery")
         print(f"Lost and reported: the consumer offsets of {len(lost)} partitions")
 
     writer.running = False
@@ -372,6 +421,11 @@ def clean():
 
 
 if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--older", default=ROOT / "target/keptlog.jar")
+    parser.add_argument("--format-1")
+    parser.add_argument("--pulsar")
+    options = parser.parse_args()
     clean()
     shutil.rmtree(WORK, ignore_errors=True)
     run("ip", "link", "add", BRIDGE, "type", "bridge")
