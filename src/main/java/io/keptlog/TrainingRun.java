@@ -81,6 +81,8 @@ final class TrainingRun {
             createTopics(server);
             use(length, server);
         }
+        // A start with data needs other classes than the first one.
+        start("single").close();
     }
 
     /** A broker stops and comes back, so that partitions move in both directions. */
