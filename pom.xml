@@ -52,6 +52,10 @@
     <keptlog.test.jvm>--add-opens java.base/java.lang=ALL-UNNAMED -Djdk.trackAllThreads=false</keptlog.test.jvm>
     <!-- System tests leave the processors to their servers. Measurements need a fast load generator instead. -->
     <keptlog.system.jvm>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=256m</keptlog.system.jvm>
+    <!-- So many system tests run at a time. Most of them wait a lot; measurements run alone. -->
+    <keptlog.system.forks>2</keptlog.system.forks>
+    <!-- The arguments of TrainingRun, for the cache that the servers of system tests start with. -->
+    <training>0 single</training>
     <!-- Set by the agent goal of the build; empty when a single test is run from an IDE. -->
     <argLine/>
   </properties>
@@ -384,7 +388,6 @@
         <version>3.10.3</version>
         <configuration combine.self="override">
           <protocVersion>${protobuf-java.version}</protocVersion>
-          <incrementalCompilation>false</incrementalCompilation>
           <binaryMavenPlugins>
             <binaryMavenPlugin>
               <groupId>io.grpc</groupId>
@@ -393,13 +396,6 @@
             </binaryMavenPlugin>
           </binaryMavenPlugins>
         </configuration>
-        <executions>
-          <execution>
-            <goals>
-              <goal>generate</goal>
-            </goals>
-          </execution>
-        </executions>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
@@ -472,6 +468,7 @@
             <configuration>
               <compilerArgs combine.self="override">
                 <arg>-Xlint:all,-processing,-classfile,-serial,-try</arg>
+                <arg>-J-XX:TieredStopAtLevel=1</arg>
                 <arg>-Werror</arg>
               </compilerArgs>
               <annotationProcessorPaths combine.self="override">
@@ -534,11 +531,13 @@
         <artifactId>maven-failsafe-plugin</artifactId>
         <configuration>
           <argLine>${keptlog.system.jvm} @{argLine} ${keptlog.jvm}</argLine>
+          <forkCount>${keptlog.system.forks}</forkCount>
           <groups>${included.tags}</groups>
           <excludedGroups>${excluded.tags}</excludedGroups>
           <trimStackTrace>false</trimStackTrace>
           <systemPropertyVariables>
             <server.jar>${project.build.directory}/${project.build.finalName}.jar</server.jar>
+            <training>${training}</training>
             <parts.list>${keptlog.sbom}</parts.list>
           </systemPropertyVariables>
         </configuration>
@@ -589,6 +588,7 @@
               <arguments>
                 <argument>-XX:TieredStopAtLevel=1</argument>
                 <argument>-XX:+UseSerialGC</argument>
+                <argument>${keptlog.jvm}</argument>
                 <argument>-classpath</argument>
                 <classpath/>
                 <argument>src/packaging/BeanDefinitions.java</argument>
@@ -643,6 +643,7 @@
       <id>ci</id>
       <properties>
         <excluded.tags>bench,scale</excluded.tags>
+        <training>1</training>
       </properties>
     </profile>
     <profile>
@@ -725,6 +726,8 @@
         <included.tags>bench</included.tags>
         <excluded.tags>never</excluded.tags>
         <keptlog.system.jvm/>
+        <keptlog.system.forks>1</keptlog.system.forks>
+        <training>10</training>
       </properties>
     </profile>
     <profile>
@@ -733,6 +736,8 @@
         <included.tags>scale</included.tags>
         <excluded.tags>never</excluded.tags>
         <keptlog.system.jvm/>
+        <keptlog.system.forks>1</keptlog.system.forks>
+        <training>10</training>
       </properties>
     </profile>
   </profiles>

@@ -3,4 +3,4 @@
 # target/cluster-bench.md. Seconds per measurement: bench/cluster.sh -Dbench.seconds=5
 set -euo pipefail
 cd "$(dirname "$0")/.."
-exec mvn -B -ntp -Pbench verify -Dtraining=10 -Dit.test=ClusterBenchIT "$@"
+exec mvn -B -ntp -Pbench verify -Dit.test=ClusterBenchIT "$@"

@@ -3,4 +3,4 @@
 # HTTP and needs two idle cores; PartitionMoveBenchIT has all brokers in one process, which is always warm.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-exec mvn -B -ntp -Pbench verify -Dtraining=10 -Dit.test='HandoverBenchIT,PartitionMoveBenchIT' "$@"
+exec mvn -B -ntp -Pbench verify -Dit.test='HandoverBenchIT,PartitionMoveBenchIT' "$@"

@@ -55,7 +55,7 @@ final class ChildProcess implements AutoCloseable {
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         ManagementFactory.getRuntimeMXBean().getInputArguments().stream()
-                .filter(option -> option.startsWith("-XX:AOTCache="))
+                .filter(option -> option.startsWith("-XX:AOTCache=") || option.startsWith("-XX:TieredStopAtLevel="))
                 .forEach(command::add);
         command.addAll(jvmOptions);
         String classPath = System.getProperty("java.class.path", "");

@@ -26,6 +26,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -213,6 +214,7 @@ class PasswordCheckTest {
 
     /** One core hashes here: without shares the owner would wait for all that came before. */
     @Test
+    @Tag("long")
     void aFloodFromOneAddressDelaysALoginFromAnotherByNoMoreThanTheHashesThatHadBegun() throws Exception {
         var pbkdf2 = new Pbkdf2Passwords();
         var done = new AtomicInteger();

@@ -24,6 +24,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.security.oauth2.jose.jws.MacAlgorithm;
@@ -187,6 +188,7 @@ class SessionsTest {
     }
 
     @Test
+    @Tag("long")
     void aListThatOthersHaveFilledKeepsNobodyFromLoggingOutRefreshingOrBeingCreated() {
         long expiry = now.getEpochSecond() + Limits.SESSION_SECONDS;
         for (int i = 0; i < Limits.REVOKED_SESSIONS_MAX; i++) {

@@ -24,7 +24,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.Comparator;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
@@ -34,6 +33,7 @@ import java.util.function.BinaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -243,7 +243,8 @@ class ContainerIT {
     private void requireWhole(Client client, String topic) {
         long begin = System.nanoTime();
         // What a burst had sent and not waited for is still being stored while this reads.
-        String read = client.digest(topic, 0);
+        var read = new CRC32C();
+        client.read(topic, 0, poll -> read.update(poll.body()));
         var lines = new ByteArrayOutputStream();
         for (JsonNode message : JsonMapper.shared()
                 .readTree(Loops.messages(BATCH, MESSAGE_BYTES))
@@ -252,11 +253,11 @@ class ContainerIT {
             lines.write('\n');
         }
         byte[] batch = lines.toByteArray();
-        var digest = Client.sha256();
+        var expected = new CRC32C();
         for (long batches = end(client, topic) / BATCH; batches > 0; batches--) {
-            digest.update(batch);
+            expected.update(batch);
         }
-        assertThat(read).isEqualTo(HexFormat.of().formatHex(digest.digest()));
+        assertThat(read.getValue()).isEqualTo(expected.getValue());
         note("all of it read in %.1f s; %s", (System.nanoTime() - begin) / 1e9, memory());
     }
 

@@ -43,11 +43,13 @@ import java.util.Map;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Two brokers and five bookies. */
+@Tag("long")
 class BookKeeperStoreTest {
     private static final Instant THEN = Instant.parse("2026-11-30T10:00:00Z");
 

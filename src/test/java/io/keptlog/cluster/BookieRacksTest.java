@@ -19,10 +19,12 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Copies are spread over racks, as far as there are racks. */
+@Tag("long")
 class BookieRacksTest {
     private static final QuorumPolicy POLICY = new QuorumPolicy(2, 2, 2);
     private static final RackPolicy ENFORCED = new RackPolicy(2, true);

@@ -26,6 +26,7 @@ import org.apache.bookkeeper.conf.ClientConfiguration;
 import org.apache.bookkeeper.discover.BookieServiceInfo.Endpoint;
 import org.apache.bookkeeper.net.BookieId;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -36,6 +37,7 @@ import org.yaml.snakeyaml.Yaml;
  * Starts BookKeeper's own server with the configurations in {@code compose.yaml} and {@code docs/kubernetes-cluster.yaml}. {@code bench/compose.sh} tries the
  * whole compose file.
  */
+@Tag("long")
 class DeploymentFilesIT {
     private static final String HOST = "127.0.0.1";
 

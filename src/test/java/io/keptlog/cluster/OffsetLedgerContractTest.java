@@ -27,10 +27,12 @@ import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** To open the offsets again means that a new owner takes over. */
+@Tag("long")
 class OffsetLedgerContractTest extends OffsetStoreContract {
     @TempDir
     static Path directory;

@@ -37,12 +37,14 @@ import java.util.concurrent.locks.LockSupport;
 import org.apache.pulsar.metadata.api.MetadataStoreException;
 import org.apache.pulsar.metadata.api.extended.MetadataStoreExtended;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Which broker owns a partition, and how partitions move. */
 @Timeout(120)
+@Tag("long")
 class PartitionOwnershipTest {
     private static final int PARTITIONS = 8;
 

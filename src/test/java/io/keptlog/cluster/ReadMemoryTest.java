@@ -17,9 +17,11 @@ import java.util.ArrayList;
 import org.apache.bookkeeper.client.api.LedgerEntries;
 import org.apache.bookkeeper.client.api.LedgerEntry;
 import org.apache.bookkeeper.client.api.ReadHandle;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("long")
 class ReadMemoryTest {
     private static final long MEMORY = 12 << 20;
     private static final int LARGE = 2 << 20;

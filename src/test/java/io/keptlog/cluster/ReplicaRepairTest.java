@@ -40,12 +40,14 @@ import org.apache.bookkeeper.conf.ClientConfiguration;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Missing copies are found exactly, and restored on request or by the auditor. */
+@Tag("long")
 class ReplicaRepairTest {
     private static final QuorumPolicy POLICY = new QuorumPolicy(3, 3, 2);
     private static final Duration SETTLED = Duration.ofSeconds(3);

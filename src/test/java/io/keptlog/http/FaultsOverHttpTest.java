@@ -32,6 +32,7 @@ import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -167,6 +168,7 @@ class FaultsOverHttpTest {
 
     @Test
     @Order(2)
+    @Tag("long")
     void aPayloadOf64MillionBytesIsTakenAndOneMoreIsNot() {
         String topic = root.newTopic(1);
         String messages = topic + "/messages";

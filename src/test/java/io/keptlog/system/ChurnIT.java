@@ -25,6 +25,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
@@ -33,6 +34,7 @@ import tools.jackson.databind.JsonNode;
  * Many threads create and delete the same names while others produce to them and poll them: every answer is a success or a client's
  * fault, what exists can be used, what is gone leaves no file, and a kill in the middle changes none of that.
  */
+@Tag("long")
 class ChurnIT {
     private static final int THREADS = 32;
     private static final int NAMES = 4;

@@ -8,10 +8,12 @@ import io.keptlog.system.harness.Shell;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** bin/keptlog makes a small jar with an ahead-of-time cache in the background, and uses them from then on. */
+@Tag("long")
 class ClientCacheIT {
     private static final Duration MADE_WITHIN = Duration.ofMinutes(3);
 

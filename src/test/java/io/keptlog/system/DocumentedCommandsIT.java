@@ -24,6 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
  * What the documents tell people to type, typed as it is. None of it may fail, what a document shows as output must come, and no errors but the
  * shown ones.
  */
+@Tag("long")
 class DocumentedCommandsIT {
     /** What timeout(1) answers. */
     private static final int TIMED_OUT = 124;
@@ -59,7 +60,6 @@ class DocumentedCommandsIT {
     }
 
     @Test
-    @Tag("long")
     void theCommandLineSendsReadsAndExplains() throws Exception {
         long lines = Files.readString(Path.of("README.md")).lines().count()
                 + Files.readString(Path.of("docs/command-line.md")).lines().count();
@@ -121,7 +121,6 @@ class DocumentedCommandsIT {
 
     /** Shorter than people measure. */
     @Test
-    @Tag("long")
     void aServerIsMeasuredAndTwoMeasurementsAreCompared() throws Exception {
         String document = Files.readString(Path.of("docs/operating.md"));
         Matcher block = Pattern.compile("## Measuring.*?```bash\n(.*?)```", Pattern.DOTALL)
@@ -155,7 +154,6 @@ class DocumentedCommandsIT {
     }
 
     @Test
-    @Tag("long")
     void theReadmesCommandsSendShowAndExplain() throws Exception {
         server.client().createStream("shop");
         for (String topic : List.of("lines", "orders")) {

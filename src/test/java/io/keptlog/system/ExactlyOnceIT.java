@@ -20,10 +20,12 @@ import java.util.Random;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Idempotent producers whose replies get lost and whose server is killed: each message is stored exactly once, in order. */
+@Tag("long")
 class ExactlyOnceIT {
     private static final int KILLS = 3;
     private static final int PRODUCERS_PER_TOPIC = 3;

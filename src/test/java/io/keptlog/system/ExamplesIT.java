@@ -16,10 +16,12 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The order services of {@code examples}. Between two orders, the server is killed and started again. */
+@Tag("long")
 class ExamplesIT {
     private static final Path EXAMPLES = Path.of("examples").toAbsolutePath();
 

@@ -12,10 +12,12 @@ import java.time.Duration;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A text file goes in line by line and comes out byte for byte, at both levels, before and after a kill and a stop. */
+@Tag("long")
 class FileRoundTripIT {
     private static final int LINES = 120_000;
     private static final List<String> LEVELS = List.of("replicated", "persisted");

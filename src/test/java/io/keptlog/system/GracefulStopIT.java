@@ -11,10 +11,12 @@ import io.keptlog.system.harness.ServerProcess;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** SIGTERM under load: the stop is short, a poll that waits is answered, and everything acknowledged is there after the next start, with nothing to report. */
+@Tag("long")
 class GracefulStopIT {
     private static final Duration STOP_MAX = Duration.ofSeconds(8);
     private static final int ROUNDS = 2;

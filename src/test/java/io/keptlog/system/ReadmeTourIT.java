@@ -7,6 +7,7 @@ import io.keptlog.cluster.dev.FreePorts;
 import io.keptlog.system.harness.PastedCommands;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
+import io.keptlog.system.harness.UnpackedJar;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -31,8 +32,8 @@ class ReadmeTourIT {
         Path bin = Files.createDirectories(directory.resolve("bin"));
         Path mvn = Files.writeString(
                 bin.resolve("mvn"),
-                "#!/bin/sh\n[ \"$*\" = '-q spring-boot:run' ] || exit 64\nexec '" + ServerProcess.java()
-                        + "' -XX:TieredStopAtLevel=1 -jar '" + ServerProcess.jar() + "'\n");
+                "#!/bin/sh\n[ \"$*\" = '-q spring-boot:run' ] || exit 64\nexec '" + ServerProcess.java() + "' '"
+                        + String.join("' '", UnpackedJar.command()) + "'\n");
         Files.setPosixFilePermissions(mvn, PosixFilePermissions.fromString("rwxr-xr-x"));
         tour(directory, bin + ":" + System.getenv("PATH"));
     }
@@ -44,7 +45,9 @@ class ReadmeTourIT {
         Path clone = directory.resolve("clone");
         Shell.run("git", "clone", "-q", Path.of("").toAbsolutePath().toString(), clone.toString());
         // What looks at the code has looked at it in this build.
-        Files.writeString(Files.createDirectories(clone.resolve(".mvn")).resolve("maven.config"), "-Pquick\n");
+        Files.writeString(
+                Files.createDirectories(clone.resolve(".mvn")).resolve("maven.config"),
+                "-Pquick\n-Dmaven.test.skip=true\n");
         tour(clone, System.getenv("PATH"));
     }
 

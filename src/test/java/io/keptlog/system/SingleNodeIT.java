@@ -10,10 +10,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** One node pays nothing for what a cluster needs: without keptlog.cluster.metadata-uri none of its classes is loaded. */
+@Tag("long")
 class SingleNodeIT {
     private static final Pattern LOADED = Pattern.compile("(?m)\\[class,load\\] (\\S+) ");
     private static final String OF_A_CLUSTER =

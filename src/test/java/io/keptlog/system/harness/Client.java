@@ -289,7 +289,7 @@ public final class Client {
         return HexFormat.of().formatHex(digest.digest());
     }
 
-    private void read(String topic, int partition, Consumer<Reply> polls) {
+    public void read(String topic, int partition, Consumer<Reply> polls) {
         long next = 0;
         for (Reply poll = rawPoll(topic, partition, next, RAW_POLL_COUNT);
                 number(poll, "Keptlog-Count") > 0;

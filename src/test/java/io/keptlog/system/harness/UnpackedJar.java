@@ -2,8 +2,12 @@
 package io.keptlog.system.harness;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.lang.management.ManagementFactory;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
@@ -25,10 +29,15 @@ public final class UnpackedJar {
     }
 
     public static List<String> command(Path directory) {
-        return List.of(
-                "-XX:AOTCache=" + directory.resolve(CACHE),
-                "-jar",
-                directory.resolve("keptlog.jar").toString());
+        // Children compile like the test itself: quickly, or fully for measurements.
+        return Stream.concat(
+                        ManagementFactory.getRuntimeMXBean().getInputArguments().stream()
+                                .filter(option -> option.startsWith("-XX:TieredStopAtLevel=")),
+                        Stream.of(
+                                "-XX:AOTCache=" + directory.resolve(CACHE),
+                                "-jar",
+                                directory.resolve("keptlog.jar").toString()))
+                .toList();
     }
 
     /** A command of {@code Dockerfile}, with this JVM and this jar. The instruction is ENTRYPOINT, or CMD for the health check. */
@@ -47,6 +56,19 @@ public final class UnpackedJar {
 
     /** Has what the image has in {@code /app}. */
     public static synchronized Path directory() {
+        // Tests run in several processes.
+        try (var file = FileChannel.open(
+                        ServerProcess.jar().resolveSibling("unpack.lock"),
+                        StandardOpenOption.CREATE,
+                        StandardOpenOption.WRITE);
+                var lock = file.lock()) {
+            return unpackOnce();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private static Path unpackOnce() {
         Path packed = ServerProcess.jar();
         String training = System.getProperty("training", "1");
         Path directory = packed.resolveSibling("system-tests").resolve("app-" + training.replace(' ', '-'));
