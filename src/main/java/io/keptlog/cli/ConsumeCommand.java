@@ -8,6 +8,7 @@ import io.keptlog.cli.SharedOptions.ServerCommand;
 import io.keptlog.cli.SharedOptions.TopicName;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -38,7 +39,10 @@ final class ConsumeCommand extends ServerCommand {
         @Option(names = "--consumer", paramLabel = "NAME", description = "Name or ID of the consumer.")
         private @Nullable String consumer;
 
-        @Option(names = "--group", paramLabel = "NAME", description = "Name or ID of an existing consumer group.")
+        @Option(
+                names = "--group",
+                paramLabel = "NAME",
+                description = "Name or ID of a consumer group. A new name creates the group.")
         private @Nullable String group;
     }
 
@@ -119,25 +123,43 @@ final class ConsumeCommand extends ServerCommand {
                     .asLong();
             return "kind=offset&value=" + (stored + 1);
         } catch (ServerRefused e) {
-            if (!e.isNeverStored()) {
+            if (e.isCode("consumer_group_name_not_found")) {
+                createGroup(client);
+            } else if (!e.isNeverStored()) {
                 throw e;
             }
             return "kind=first";
         }
     }
 
+    private void createGroup(ServerClient client) throws IOException, InterruptedException {
+        if (noStore) {
+            return;
+        }
+        try {
+            client.json("POST", topic.path() + "/consumer-groups", Map.of("name", id()));
+            System.err.println("Created consumer group " + id() + ".");
+        } catch (ServerRefused e) {
+            if (!e.isCode("consumer_group_name_already_exists")) {
+                throw e;
+            }
+        }
+    }
+
     private void store(ServerClient client, PartitionReader reader) throws IOException, InterruptedException {
-        client.json(
-                "PUT",
-                topic.path() + "/consumer-offsets",
-                Map.of(
-                        "consumer_id",
-                        id(),
-                        "consumer_kind",
-                        kind(),
-                        "partition_id",
-                        reader.partition(),
-                        "offset",
-                        reader.next() - 1));
+        Map<String, @Nullable Object> body = new LinkedHashMap<>();
+        body.put("consumer_id", id());
+        body.put("consumer_kind", kind());
+        body.put("partition_id", reader.partition());
+        body.put("offset", reader.next() - 1);
+        body.put("context", reader.context());
+        try {
+            client.json("PUT", topic.path() + "/consumer-offsets", body);
+        } catch (ServerRefused e) {
+            // After a purge this offset would skip new messages. The next read reports the purge.
+            if (!e.isPurged()) {
+                throw e;
+            }
+        }
     }
 }

@@ -2,6 +2,7 @@
 package io.keptlog.cli;
 
 import io.keptlog.cli.ServerClient.Backoff;
+import io.keptlog.cli.ServerClient.ServerRefused;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -116,7 +117,8 @@ final class ReadOptions {
 
     /**
      * Reads one partition in order and remembers the next offset, so that reading continues there after a failure. It sends the epoch of the
-     * previous reply, so that the server reports messages which a recovery removed as a gap. For one thread.
+     * previous reply, so that the server reports messages which a recovery removed as a gap, and its context, so that a purge is
+     * noticed. For one thread.
      */
     static final class PartitionReader {
         private static final int WAIT_SHARE = 2;
@@ -129,6 +131,7 @@ final class ReadOptions {
         private final Backoff backoff = new Backoff();
         private String start;
         private @Nullable String epoch;
+        private @Nullable JsonNode context;
         private long next;
 
         /**
@@ -147,6 +150,12 @@ final class ReadOptions {
             return partition;
         }
 
+        /** The incarnation of the partition that was read last; null before the first reply. */
+        @Nullable
+        JsonNode context() {
+            return context;
+        }
+
         /** The offset after the last message read. */
         long next() {
             return next;
@@ -161,15 +170,34 @@ final class ReadOptions {
          * @return the reply of the poll
          */
         JsonNode read(int count, long waitMillis) throws IOException, InterruptedException {
+            try {
+                return poll(count, waitMillis);
+            } catch (ServerRefused e) {
+                if (!e.isPurged()) {
+                    throw e;
+                }
+                System.err.println(
+                        "Partition " + partition + ": purged or recreated, continuing with its first message");
+                start = "kind=first";
+                next = 0;
+                epoch = null;
+                context = null;
+                return poll(count, waitMillis);
+            }
+        }
+
+        private JsonNode poll(int count, long waitMillis) throws IOException, InterruptedException {
             String query = start
                     + "&count=" + count
                     + (epoch == null ? "" : "&epoch=" + epoch)
+                    + (context == null ? "" : "&context=" + ServerClient.encoded(context.toString()))
                     + (persistedOnly ? "&visibility=persisted" : "")
                     + (waitMillis > 0 ? "&wait=" + waitMillis / MILLIS_PER_SECOND + "s" : "");
             long begin = System.nanoTime();
             JsonNode reply = client.send("GET", messages + query, BodyPublishers.noBody(), Map.of())
                     .json();
             epoch = reply.path("epoch").asString(null);
+            context = reply.get("context");
             if (moveOn(reply)) {
                 backoff.reset();
             } else if (waitMillis > 0

@@ -274,13 +274,18 @@ final class ServerClient implements AutoCloseable {
             return answer.status();
         }
 
-        private boolean isCode(String code) {
+        boolean isCode(String code) {
             return body.path("code").asString("").equals(code);
         }
 
         /** Whether the consumer has never stored an offset for this partition. The topic exists. */
         boolean isNeverStored() {
             return isCode("not_found");
+        }
+
+        /** Whether the partition was purged, or deleted and created again, since the request's context was read. */
+        boolean isPurged() {
+            return isCode("history_unavailable");
         }
 
         /** Whether a retry may succeed. After a timeout the messages may already have been stored. */
