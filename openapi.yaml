@@ -2,7 +2,8 @@ openapi: 3.1.0
 info:
   description: "A message log over HTTP whose acknowledgements say which failures\
     \ a message survives. Compatible with the HTTP API of Apache Iggy, with receipts,\
-    \ barriers and recovery reports added."
+    \ barriers and recovery reports added. To try the examples, log in with \"Authorize\"\
+    , then create the stream and the topic, and send a message."
   license:
     name: Apache-2.0
     url: https://www.apache.org/licenses/LICENSE-2.0
@@ -13,6 +14,31 @@ servers:
 security:
 - bearer: []
 - basic: []
+tags:
+- description: A stream groups topics.
+  name: Streams
+- description: A topic stores messages and defines their durability.
+  name: Topics
+- description: Send and read messages.
+  name: Messages
+- description: Store how far a consumer has read.
+  name: Consumer offsets
+- description: Share an offset among several programs.
+  name: Consumer groups
+- description: Each partition is one ordered log.
+  name: Partitions
+- description: See what is at risk and what recovery has found.
+  name: Durability
+- description: Start and end sessions. Put your own credentials into these examples.
+  name: Login
+- description: Manage users and their permissions.
+  name: Users
+- description: Applications use them instead of a password.
+  name: Personal access tokens
+- description: Statistics and diagnostics of the server.
+  name: System
+- description: Available only in a cluster.
+  name: Cluster
 paths:
   /admin/v2/namespaces/{tenant}/{namespace}/persistence:
     delete:

@@ -111,7 +111,7 @@ springdoc:
   swagger-ui:
     path: /swagger-ui.html
     operations-sorter: alpha
-    tags-sorter: alpha
+    try-it-out-enabled: true
     display-request-duration: true
   writer-with-order-by-keys: true
   writer-with-default-pretty-printer: true

@@ -7,13 +7,27 @@ info:
   version: "1"
   description: >-
     A message log over HTTP whose acknowledgements say which failures a message survives. Compatible with the HTTP API of Apache Iggy,
-    with receipts, barriers and recovery reports added.
+    with receipts, barriers and recovery reports added. To try the examples, log in with "Authorize", then create the stream and the topic, and send a message.
   license: {name: Apache-2.0, url: https://www.apache.org/licenses/LICENSE-2.0}
 servers:
   - {url: /}
 security:
   - {bearer: []}
   - {basic: []}
+# In the order in which a new user needs them.
+tags:
+  - {name: Streams, description: A stream groups topics.}
+  - {name: Topics, description: A topic stores messages and defines their durability.}
+  - {name: Messages, description: Send and read messages.}
+  - {name: Consumer offsets, description: Store how far a consumer has read.}
+  - {name: Consumer groups, description: Share an offset among several programs.}
+  - {name: Partitions, description: Each partition is one ordered log.}
+  - {name: Durability, description: See what is at risk and what recovery has found.}
+  - {name: Login, description: Start and end sessions. Put your own credentials into these examples.}
+  - {name: Users, description: Manage users and their permissions.}
+  - {name: Personal access tokens, description: Applications use them instead of a password.}
+  - {name: System, description: Statistics and diagnostics of the server.}
+  - {name: Cluster, description: Available only in a cluster.}
 paths:
   /streams/{stream_id}/topics/{topic_id}/messages:
     get:

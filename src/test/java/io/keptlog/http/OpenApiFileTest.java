@@ -52,6 +52,18 @@ class OpenApiFileTest {
                 .isEqualTo(generated);
     }
 
+    @Test
+    void sectionsBeginWithWhatANewUserNeedsFirst() throws Exception {
+        assertThat(JsonMapper.shared()
+                        .readTree(read("/v3/api-docs"))
+                        .path("tags")
+                        .valueStream())
+                .map(tag -> tag.path("name").asString())
+                .startsWith("Streams", "Topics", "Messages")
+                .endsWith("Cluster")
+                .doesNotHaveDuplicates();
+    }
+
     /** The library keeps one document for each language. */
     @Test
     void theDocumentIsMadeOnceWhateverLanguageIsAskedFor() {
