@@ -56,6 +56,17 @@ export function fill(element, ...children) {
   return append(element, children);
 }
 
+/** Like fill, for a newer version of the same content: the focus stays on the button or link of the same name, or else moves to the heading. */
+export function refill(element, ...children) {
+  const name = (control) => control.ariaLabel ?? control.getAttribute('href') ?? control.textContent;
+  const focused = element.contains(document.activeElement) ? name(document.activeElement) : null;
+  fill(element, children);
+  if (focused !== null) {
+    const same = [...element.querySelectorAll('a, button, summary')].find((control) => name(control) === focused && control.checkVisibility());
+    (same ?? document.querySelector('h1'))?.focus({preventScroll: true});
+  }
+}
+
 /** A picture of one path, for decoration beside text. */
 export function icon(path) {
   const svg = document.createElementNS(SVG, 'svg');

@@ -5,7 +5,7 @@ import * as format from './format.js';
 import {h} from './dom.js';
 import {download} from './download.js';
 import {ICONS} from './icons.js';
-import {button, facts, notice} from './ui.js';
+import {button, copyButton, facts} from './ui.js';
 
 /** Longer payloads are cut in the page; the download has all of it. */
 const SHOWN_BYTES = 64 * 1024;
@@ -20,31 +20,22 @@ export function messageDetails(frame, message, content) {
     h(
       'div',
       {class: 'actions'},
-      button('Copy', () => copy(content), {kind: 'small', picture: ICONS.copy}),
+      copyButton('payload', () => bytes.textOf(content) ?? bytes.hex(content), 'small'),
       button('Download', () => download(`${frame.topic.name}-${partition}-${offset}.${extension(content)}`, content), {kind: 'small', picture: ICONS.download}),
       h('a', {class: 'button small', href: `#${frame.at}/produce?copy=${partition}:${offset}`}, 'Produce a copy'),
     ),
-    userHeaders(headers),
     facts([
       ['Message ID', h('span', {class: 'verbatim', data: {name: 'id'}}, String(header.id))],
       ['Appended', format.time(header.timestamp)],
       String(header.origin_timestamp) !== '0' && ['Sent', format.time(header.origin_timestamp)],
       ['Checksum', h('span', {class: 'verbatim'}, String(header.checksum))],
     ]),
+    userHeaders(headers),
   );
 }
 
 function extension(content) {
   return {json: 'json', text: 'txt', hex: 'bin'}[bytes.kindOf(content)];
-}
-
-async function copy(content) {
-  try {
-    await navigator.clipboard.writeText(bytes.textOf(content) ?? bytes.hex(content));
-    notice('The payload was copied.');
-  } catch {
-    notice('The browser allows copying only over HTTPS or on this machine. Select the text instead.', 'bad');
-  }
 }
 
 /** The payload as what it is; it can also be looked at in the other ways. */

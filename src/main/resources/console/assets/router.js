@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Which page belongs to the address behind the #. One page at a time: the one before is told to stop.
 import {errorBox} from './ui.js';
-import {fill, h} from './dom.js';
+import {fill, h, refill} from './dom.js';
 
-const NOUNS = {stream_id: 'Stream', topic_id: 'Topic', user_id: 'User', partition_id: 'Partition'};
+const NOUNS = {stream_id: 'Stream', topic_id: 'Topic', user_id: 'User', partition_id: 'Partition', message: 'Message'};
 
 /** A short title for an error. The box below has the details. */
 function headline({status, field}) {
-  return {undefined: 'Something went wrong', 0: 'Server not reachable', 403: 'Permission denied', 404: `${NOUNS[field] ?? 'Page'} not found`}[status] ?? 'The server reported an error';
+  return {undefined: 'Something went wrong', 0: 'Server not reachable', 403: 'Permission denied', 404: `${NOUNS[field] ?? 'Page'} not found`, 412: 'Not available on this server'}[status] ?? 'The server reported an error';
 }
 
 /**
@@ -50,7 +50,7 @@ export function router(routes, place) {
           ? {title: 'Page not found', node: h('div', {}, h('h1', {tabindex: '-1'}, 'Page not found'), h('p', {}, h('a', {href: '#/'}, 'Back to overview')))}
           : await found.page({params: found.params, query: new URLSearchParams(search), signal: stopped.signal, again: () => show({keepFocus: true})});
       if (!stopped.signal.aborted) {
-        fill(place, content.node);
+        (samePath ? refill : fill)(place, content.node);
         document.title = `${content.title} · Keptlog`;
         shown = path;
       }
@@ -72,7 +72,11 @@ export function router(routes, place) {
     }
   }
 
-  const onHash = () => show();
+  const onHash = () => {
+    // A dialog belongs to the page that opened it.
+    document.querySelectorAll('dialog').forEach((d) => d.close());
+    show();
+  };
   addEventListener('hashchange', onHash);
   return {
     show,

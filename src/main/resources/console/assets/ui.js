@@ -4,6 +4,8 @@ import {fill, h, icon, uniqueId} from './dom.js';
 import {ICONS} from './icons.js';
 
 const NOTICE_MILLIS = 6_000;
+/** Longer lists get a filter. */
+const UNFILTERED_MAX = 10;
 
 export function card(title, ...content) {
   const id = uniqueId('card');
@@ -59,6 +61,20 @@ export function table(caption, columns, rows) {
       ),
     ),
   );
+}
+
+/** A card with a table of streams, topics or users, sorted by name. */
+export function listByName(caption, columns, rows, nameOf = (row) => row.name) {
+  const {compare} = new Intl.Collator('en', {numeric: true});
+  const sorted = rows.toSorted((a, b) => compare(nameOf(a), nameOf(b)));
+  const list = h('div', {}, table(caption, columns, sorted));
+  const status = h('p', {class: 'hint', role: 'status'});
+  const filter = ({target}) => {
+    const found = sorted.filter((row) => nameOf(row).toLowerCase().includes(target.value.trim().toLowerCase()));
+    status.textContent = `${found.length} of ${rows.length} ${caption.toLowerCase()}`;
+    fill(list, found.length > 0 && table(caption, columns, found));
+  };
+  return card(null, rows.length > UNFILTERED_MAX && h('div', {class: 'list-head'}, field('Name contains', input('filter', {type: 'search', on: {input: filter}})), status), list);
 }
 
 /** A labelled control with its explanation. */
@@ -125,6 +141,9 @@ export function form(fields, submitText, submit, {extra = [], kind = 'primary', 
   const element = h('form', {novalidate: true, 'aria-label': label}, fields, problem, h('div', {class: 'actions'}, send, extra));
   element.addEventListener('submit', async (event) => {
     event.preventDefault();
+    if (send.ariaDisabled === 'true') {
+      return;
+    }
     const missing = element.querySelector(':invalid:not(fieldset)');
     if (missing) {
       missing.closest('details')?.setAttribute('open', '');
@@ -132,14 +151,16 @@ export function form(fields, submitText, submit, {extra = [], kind = 'primary', 
       missing.focus();
       return;
     }
-    send.disabled = true;
+    // A button that is really disabled would lose the focus.
+    send.ariaDisabled = 'true';
     fill(problem);
     try {
       await submit(Object.fromEntries(new FormData(element)), element);
     } catch (e) {
       fill(problem, errorBox(e));
+      problem.scrollIntoView({block: 'nearest'});
     } finally {
-      send.disabled = false;
+      send.ariaDisabled = null;
     }
   });
   return element;
@@ -189,6 +210,19 @@ export function notice(text, tone = 'good') {
   const place = document.getElementById('notices');
   place.append(element);
   setTimeout(() => element.remove(), NOTICE_MILLIS);
+}
+
+/** @param what for the notice: payload, token */
+export function copyButton(what, text, kind = '') {
+  const copy = async () => {
+    try {
+      await navigator.clipboard.writeText(text());
+      notice(`The ${what} was copied.`);
+    } catch {
+      notice('The browser allows copying only over HTTPS or on this machine. Select the text instead.', 'bad');
+    }
+  };
+  return button('Copy', copy, {kind, picture: ICONS.copy});
 }
 
 /** Runs an action of a button; what goes wrong is shown as a notice. */

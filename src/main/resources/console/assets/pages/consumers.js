@@ -32,10 +32,12 @@ function lag(messages) {
 
 function consumer(frame, positions, open, again) {
   const behind = positions.reduce((sum, p) => sum + BigInt(p.lag), 0n);
+  // The lag counts only partitions in which the consumer has stored an offset.
+  const part = positions.length < frame.topic.partitions.length && h('span', {class: 'quiet'}, ` in ${positions.length} of ${frame.topic.partitions.length} partitions`);
   return h(
     'details',
     {class: 'card consumer', open},
-    h('summary', {}, h('span', {class: 'consumer-name'}, name(positions[0])), h('span', {class: 'quiet'}, KINDS[positions[0].consumer_kind] ?? positions[0].consumer_kind), h('span', {class: 'consumer-lag'}, lag(behind))),
+    h('summary', {}, h('span', {class: 'consumer-name'}, name(positions[0])), h('span', {class: 'quiet'}, KINDS[positions[0].consumer_kind] ?? positions[0].consumer_kind), h('span', {class: 'consumer-lag'}, lag(behind), part)),
     table(
       `Partitions of ${name(positions[0])}`,
       [

@@ -2,10 +2,10 @@
 // The server at a glance: throughput, latencies and data at risk in the last hour; contents, durability and the machine.
 import * as format from '../format.js';
 import {get} from '../api.js';
-import {fill, h} from '../dom.js';
+import {fill, h, refill} from '../dom.js';
 import {samples, watch} from '../history.js';
 import {library, plot} from '../plot.js';
-import {card, errorBox, facts, heading, pill} from '../ui.js';
+import {card, empty, errorBox, facts, heading, pill} from '../ui.js';
 import {DISK} from '../words.js';
 
 const COUNTS_EVERY_MILLIS = 5_000;
@@ -87,6 +87,10 @@ async function showPlots(place, trouble, tiles, signal) {
     if (problem === null) {
       fill(trouble);
       update();
+    } else if (problem.status === 403) {
+      tiles.hidden = true;
+      place.hidden = true;
+      fill(trouble, empty('You can’t see the server’s metrics', 'Ask an administrator for the permission “Read servers”.', h('a', {class: 'button', href: '#/streams'}, 'Go to streams')));
     } else {
       fill(trouble, errorBox(problem));
     }
@@ -97,7 +101,7 @@ async function showState(place, signal) {
   try {
     const [stats, durability] = await Promise.all([get('/stats', {signal}), get('/durability', {signal})]);
     if (!signal.aborted) {
-      fill(place, h('div', {class: 'columns'}, contents(stats), disk(durability), machine(stats)));
+      refill(place, h('div', {class: 'columns'}, contents(stats), disk(durability), machine(stats)));
     }
   } catch (e) {
     // The plots above already say that the permission is missing.
@@ -131,7 +135,8 @@ function disk(durability) {
       ['Open recovery reports', durability.open_reports === 0 ? pill('none', 'good') : h('a', {href: '#/recovery'}, pill(String(durability.open_reports), 'warn'))],
       found && ['Disk check', pill(verdict.text, verdict.tone)],
       found && ['File system', found.file_system],
-      found?.sync && ['fsync latency', `p50 ${format.latency(found.sync.p50_micros / 1e6)}, p99 ${format.latency(found.sync.p99_micros / 1e6)}`],
+      found?.sync && ['fsync p50', format.latency(found.sync.p50_micros / 1e6)],
+      found?.sync && ['fsync p99', format.latency(found.sync.p99_micros / 1e6)],
       found && found.free_bytes >= 0 && ['Free space', format.bytes(found.free_bytes)],
       Number(durability.quarantine_bytes) > 0 && ['Quarantine', format.bytes(durability.quarantine_bytes)],
     ]),

@@ -6,7 +6,7 @@ import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {go} from '../router.js';
 import {clustered, optionsOfTopics} from '../server.js';
-import {button, card, choice, confirmByName, dialog, empty, facts, field, form, heading, input, notice, pill, select, table} from '../ui.js';
+import {button, card, choice, confirmByName, dialog, empty, facts, field, form, heading, input, listByName, notice, pill, select} from '../ui.js';
 import {OFFSET_POLICIES, POLICIES, STREAM_OPTIONS, TOPIC_OPTIONS, spaced} from '../words.js';
 
 const PARTITIONS_DEFAULT = 1;
@@ -21,7 +21,7 @@ export async function streamPage({params, signal, again}) {
   const topics =
     stream.topics.length === 0
       ? empty('No topics yet', 'A topic stores messages in one or more partitions.', create())
-      : card(null, topicTable(stream));
+      : topicList(stream);
   return {
     title: stream.name,
     node: h(
@@ -39,8 +39,8 @@ export async function streamPage({params, signal, again}) {
   };
 }
 
-function topicTable(stream) {
-  return table(
+function topicList(stream) {
+  return listByName(
     'Topics',
     [
       ['Name', (t) => h('a', {class: 'strong', href: `#/streams/${stream.id}/topics/${t.id}`}, t.name)],
@@ -108,7 +108,7 @@ async function createTopic(stream) {
   dialog('Create a topic', (close) =>
     form(
       [
-        field('Name', input('name', {required: true}), 'For example orders. It can be changed later.'),
+        field('Name', input('name', {required: true}), 'For example orders. You can change the name later, but not the durability: it is “replicated” unless you choose another under Options.'),
         h(
           'details',
           {},
@@ -143,7 +143,7 @@ async function createTopic(stream) {
 /** Numbers come as little-endian bytes. */
 function serverDefault({key, default_value: bytes}) {
   const value = bytes.reduceRight((n, byte) => (n << 8n) | BigInt(byte), 0n);
-  return key.includes('size') ? format.bytes(value) : format.count(value);
+  return key.includes('size') ? format.bytes(value) : String(value);
 }
 
 /** The server's own description is the hint if there is no other. */

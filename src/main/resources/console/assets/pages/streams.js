@@ -6,7 +6,7 @@ import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {go} from '../router.js';
 import {clustered, optionsOfStreams} from '../server.js';
-import {button, card, dialog, empty, field, form, heading, input, notice, select, table} from '../ui.js';
+import {button, dialog, empty, field, form, heading, input, listByName, notice, select} from '../ui.js';
 import {STREAM_OPTIONS} from '../words.js';
 
 export async function streamsPage({signal}) {
@@ -15,20 +15,17 @@ export async function streamsPage({signal}) {
   const list =
     streams.length === 0
       ? empty('No streams yet', 'A stream groups topics. Permissions can be granted for a whole stream.', create())
-      : card(
-          null,
-          table(
-            'Streams',
-            [
-              ['Name', (s) => h('a', {class: 'strong', href: `#/streams/${s.id}`}, s.name)],
-              ['ID', (s) => String(s.id), {number: true}],
-              ['Topics', (s) => format.count(s.topics_count), {number: true}],
-              ['Messages', (s) => format.count(s.messages_count), {number: true}],
-              ['Size', (s) => format.size(s.size), {number: true}],
-              ['Created (UTC)', (s) => format.time(s.created_at).slice(0, 16)],
-            ],
-            streams,
-          ),
+      : listByName(
+          'Streams',
+          [
+            ['Name', (s) => h('a', {class: 'strong', href: `#/streams/${s.id}`}, s.name)],
+            ['ID', (s) => String(s.id), {number: true}],
+            ['Topics', (s) => format.count(s.topics_count), {number: true}],
+            ['Messages', (s) => format.count(s.messages_count), {number: true}],
+            ['Size', (s) => format.size(s.size), {number: true}],
+            ['Created (UTC)', (s) => format.time(s.created_at).slice(0, 16)],
+          ],
+          streams,
         );
   return {title: 'Streams', node: h('div', {}, heading('Streams', {actions: streams.length > 0 ? [create()] : []}), list)};
 }

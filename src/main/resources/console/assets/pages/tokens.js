@@ -4,7 +4,7 @@ import * as format from '../format.js';
 import {get, path, post, remove} from '../api.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
-import {button, card, confirmByName, dialog, empty, field, form, heading, input, notice, select, table} from '../ui.js';
+import {button, card, confirmByName, copyButton, dialog, empty, field, form, heading, input, notice, select, table} from '../ui.js';
 
 const DAY_MICROS = 86_400_000_000n;
 const EXPIRES = [
@@ -56,7 +56,7 @@ function show(name, token) {
     h('p', {}, 'Copy the token now. It won’t be shown again.'),
     h('pre', {class: 'payload', tabindex: '0', 'aria-label': 'Token', role: 'region', data: {name: 'token'}}, token),
     h('p', {class: 'hint'}, 'Applications send it in the header “Authorization: Bearer …”.'),
-    h('div', {class: 'actions'}, button('Done', close, {kind: 'primary'})),
+    h('div', {class: 'actions'}, copyButton('token', () => token), button('Done', close, {kind: 'primary'})),
   ]);
 }
 

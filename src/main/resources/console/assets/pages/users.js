@@ -6,7 +6,7 @@ import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {chosen, permissionBoxes} from '../permissions.js';
 import {go} from '../router.js';
-import {button, card, dialog, errorBox, field, form, heading, input, notice, pill, table} from '../ui.js';
+import {button, dialog, errorBox, field, form, heading, input, listByName, notice, pill} from '../ui.js';
 
 export async function usersPage({signal}) {
   const tokens = h('a', {class: 'button', href: '#/tokens'}, 'Your tokens');
@@ -20,18 +20,16 @@ export async function usersPage({signal}) {
     return {title: 'Users', node: h('div', {}, heading('Users', {actions: [tokens]}), errorBox(e))};
   }
   const actions = [tokens, button('Create user', createUser, {kind: 'primary', picture: ICONS.plus})];
-  const list = card(
-    null,
-    table(
-      'Users',
-      [
-        ['Name', (u) => h('a', {class: 'strong', href: `#/users/${u.id}`}, u.username)],
-        ['ID', (u) => String(u.id), {number: true}],
-        ['Status', (u) => (u.status === 'active' ? pill('active', 'good') : pill(u.status, 'plain'))],
-        ['Created (UTC)', (u) => format.time(u.created_at).slice(0, 16)],
-      ],
-      users,
-    ),
+  const list = listByName(
+    'Users',
+    [
+      ['Name', (u) => h('a', {class: 'strong', href: `#/users/${u.id}`}, u.username)],
+      ['ID', (u) => String(u.id), {number: true}],
+      ['Status', (u) => (u.status === 'active' ? pill('active', 'good') : pill(u.status, 'plain'))],
+      ['Created (UTC)', (u) => format.time(u.created_at).slice(0, 16)],
+    ],
+    users,
+    (u) => u.username,
   );
   return {title: 'Users', node: h('div', {}, heading('Users', {actions, note: 'Create a user for each application, with only the permissions it needs.'}), list)};
 }

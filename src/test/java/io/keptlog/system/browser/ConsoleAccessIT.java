@@ -102,6 +102,7 @@ class ConsoleAccessIT extends ConsoleFixture {
     void whoMaySeeNoUsersIsToldSoAndStillHasTokens() {
         client.post("/users", "{'username': 'lowly', 'password': 'a password'}").expect(200);
         browser.logIn("lowly", "a password");
+        browser.find("main a", "Go to streams");
         browser.find("nav[aria-label=Main] a", "Users").click();
         browser.awaitText("main [role=alert]", "unauthorized");
         browser.find("main a", "Your tokens").click();

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.system.browser;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.keptlog.system.browser.Browser.Axe;
 import io.keptlog.system.harness.Await;
 import java.time.Duration;
@@ -48,6 +50,46 @@ class ConsoleWorkIT extends ConsoleFixture {
     }
 
     @Test
+    void aLongListIsSortedAndFilteredByName() {
+        client.createStream("many");
+        for (int i = 11; i > 0; i--) {
+            client.createTopic("many", "t" + i, 0, "replicated");
+        }
+        logIn();
+        browser.page("/streams/many");
+        browser.type("filter", "T1");
+        browser.awaitText("main [role=status]", "3 of 11 topics");
+        assertThat(browser.all("tbody a")).map(link -> link.getText()).containsExactly("t1", "t10", "t11");
+    }
+
+    @Test
+    void theFocusStaysOnAButtonThatChangesItsPage() {
+        String topic = topicWith("focused", 0);
+        logIn();
+        browser.page(topic + "/settings");
+        browser.button("Edit");
+        browser.type("message_expiry", "3 days");
+        browser.button("dialog", "Save");
+        browser.awaitText("main", "3 days");
+        browser.awaitTrue("return document.activeElement.textContent === 'Edit'");
+    }
+
+    @Test
+    void aLongDialogShowsItsErrorAndClosesWithItsPage() {
+        topicWith("twice", 0);
+        logIn();
+        browser.page("/streams/twice");
+        browser.button("Create topic");
+        browser.type("name", "twice");
+        browser.find("dialog summary").click();
+        browser.find("[name=name]").sendKeys("\n");
+        browser.awaitTrue(
+                "return document.querySelector('dialog .error')?.getBoundingClientRect().bottom < innerHeight");
+        browser.run("history.back()");
+        browser.awaitGone("dialog");
+    }
+
+    @Test
     void offsetsOfConsumersAreListedByNameAndDeleted() {
         String topic = topicWith("consumed", 10);
         client.storeOffset(topic, 0, "billing", 3).expect(204);
@@ -55,7 +97,7 @@ class ConsoleWorkIT extends ConsoleFixture {
         logIn();
         browser.page(topic + "/consumers");
         browser.find(".consumer-name", "billing");
-        browser.awaitText(".consumer", "6 messages behind");
+        browser.awaitText(".consumer", "6 messages behind in 1 of 2 partitions");
         browser.awaitText(".consumer", "up to date");
         browser.find("button[aria-label='Delete the offset of 7 in partition 0']")
                 .click();
