@@ -3,6 +3,7 @@
 import {pretty} from './json.js';
 
 const HEX_ROW = 16;
+const PREVIEW_BYTES = 4096;
 const strict = new TextDecoder('utf-8', {fatal: true, ignoreBOM: true});
 const loose = new TextDecoder();
 const CONTROL = /[\u0000-\u0008\u000e-\u001f]/;
@@ -63,7 +64,12 @@ export function hexDump(bytes) {
 
 /** One line for a list: text where it is text, else hex. */
 export function preview(bytes, length = 160) {
-  const text = textOf(bytes.length > 4096 ? bytes.subarray(0, 4096) : bytes);
+  let end = PREVIEW_BYTES;
+  // Half a UTF-8 character at the end would make text look binary.
+  while (end < PREVIEW_BYTES + 3 && (bytes[end] & 0xc0) === 0x80) {
+    end += 1;
+  }
+  const text = textOf(bytes.subarray(0, end));
   if (text !== null && !CONTROL.test(text)) {
     return text.length > length ? `${text.slice(0, length)}…` : text;
   }

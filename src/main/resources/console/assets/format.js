@@ -4,6 +4,7 @@
 const MAX_U64 = 18446744073709551615n;
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
 const DECIMAL_UNITS = ['B', 'KB', 'MB', 'GB', 'TB', 'PB'];
+const AGO_UNITS = {s: 1_000_000n, m: 60_000_000n, min: 60_000_000n, h: 3_600_000_000n, d: 86_400_000_000n};
 const STEPS = [
   ['day', 86_400_000_000n],
   ['hour', 3_600_000_000n],
@@ -16,6 +17,11 @@ const STEPS = [
 /** A quantity: 12,345. Offsets and ids are shown as they are, so that they can be copied. */
 export function count(value) {
   return String(value).replace(/\B(?=(\d{3})+(?!\d))/g, ',');
+}
+
+/** The offset of the last message before an end offset, which itself belongs to the next message. */
+export function lastOffset(end) {
+  return BigInt(end ?? 0) > 0n ? String(BigInt(end) - 1n) : '–';
 }
 
 export function bytes(value) {
@@ -74,7 +80,7 @@ export function rate(perSecond) {
   if (perSecond === null) {
     return '–';
   }
-  return perSecond > 0 && perSecond < 10 ? perSecond.toFixed(1) : count(Math.round(perSecond));
+  return perSecond > 0 && perSecond < 10 ? String(Number(perSecond.toFixed(1))) : count(Math.round(perSecond));
 }
 
 /** Microseconds since the epoch as UTC with all six digits. */
@@ -92,10 +98,31 @@ export function isoTime(iso) {
   return iso.replace('T', ' ').replace(/(\.\d{3})\d*Z$/, '$1 UTC').replace(/Z$/, ' UTC');
 }
 
-/** What somebody typed as a UTC time, in microseconds; null when it is none. */
+/** When something was created, to the second. */
+export function created(micros) {
+  return `${time(micros).slice(0, 19)} UTC`;
+}
+
+/** A typed time in microseconds: a date (in UTC unless it has a zone), a Unix time, "now" or "15m ago". Null if it is not a time. */
 export function microsOf(text) {
-  const at = Date.parse(/Z$/.test(text) ? text : `${text}Z`);
-  return Number.isNaN(at) ? null : BigInt(at) * 1000n;
+  const ago = /^(?:now|(?:now ?)?-? ?(\d+) ?(s|m|min|h|d)(?: ago)?)$/.exec(text);
+  if (ago) {
+    const micros = BigInt(Date.now()) * 1000n - BigInt(ago[1] ?? 0) * AGO_UNITS[ago[2] ?? 's'];
+    return micros < 0n ? 0n : micros;
+  }
+  // Seconds, milliseconds or microseconds.
+  if (/^\d{10}(\d{3}){0,2}$/.test(text)) {
+    return BigInt(text.padEnd(16, '0'));
+  }
+  const date = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(?:(:\d\d)(?:\.(\d{1,6})\d*)?)?)? ?(?:Z|UTC|([+-]\d\d:\d\d))?$/.exec(text);
+  if (date === null) {
+    return null;
+  }
+  const [, day, minute = '00:00', second = ':00', fraction = '', zone = 'Z'] = date;
+  const millis = Date.parse(`${day}T${minute}${second}${zone}`);
+  // The browser reads February 31 as a day in March.
+  const exists = !Number.isNaN(millis) && new Date(day).toISOString().startsWith(day);
+  return exists ? BigInt(Math.max(0, millis)) * 1000n + BigInt(fraction.padEnd(6, '0')) : null;
 }
 
 export function plural(n, one, many = `${one}s`) {

@@ -2,7 +2,7 @@
 // What each failure would do to a topic right now, and how much of each partition is on disk.
 import * as format from '../format.js';
 import {get, path, post} from '../api.js';
-import {fill, h} from '../dom.js';
+import {fill, h, refill} from '../dom.js';
 import {readTopic, topicFrame} from '../topic-frame.js';
 import {attempt, button, card, empty, errorBox, notice, pill, table} from '../ui.js';
 import {DISK, POLICIES, STATES, VERDICTS, failure, spaced} from '../words.js';
@@ -21,8 +21,7 @@ export async function durabilityPage({params, signal, again}) {
 async function watch(live, frame, signal, again) {
   while (!signal.aborted) {
     await new Promise((resolve) => setTimeout(resolve, EXPLAIN_EVERY_MILLIS));
-    // Whoever is at a button in there keeps it.
-    if (!signal.aborted && !document.hidden && !live.contains(document.activeElement)) {
+    if (!signal.aborted && !document.hidden) {
       await show(live, frame, signal, again);
     }
   }
@@ -31,8 +30,9 @@ async function watch(live, frame, signal, again) {
 async function show(live, frame, signal, again) {
   try {
     const [explained, topic] = await Promise.all([get(`${frame.at}/durability`, {signal}), get(frame.at, {signal})]);
-    if (!signal.aborted) {
-      fill(live, explain(explained, frame.inCluster), partitions(frame, topic, explained, again));
+    const content = h('div', {}, explain(explained, frame.inCluster), partitions(frame, topic, explained, again));
+    if (!signal.aborted && content.textContent !== live.textContent) {
+      refill(live, content);
     }
   } catch (e) {
     if (!signal.aborted) {
@@ -81,8 +81,8 @@ function partitions(frame, topic, explained, again) {
         ['Messages', (p) => format.count(p.messages_count), {number: true}],
         ['Size', (p) => format.size(p.size), {number: true}],
         ['Segments', (p) => format.count(p.segments_count), {number: true}],
-        ['End offset', (p) => String(of(p)?.end_offset ?? '–'), {number: true}],
-        ['Persisted up to', (p) => String(of(p)?.persisted_end_offset ?? '–'), {number: true}],
+        ['Newest offset', (p) => format.lastOffset(of(p)?.end_offset), {number: true}],
+        ['Persisted up to', (p) => format.lastOffset(of(p)?.persisted_end_offset), {number: true}],
         ['At risk', (p) => (of(p) ? format.plural(of(p).at_risk.messages, 'message') : '–'), {number: true}],
         ['', (p) => button('Sync now', () => flush(frame, p.id, again), {kind: 'small', 'aria-label': `Sync now: partition ${p.id}`}), {number: true}],
       ],
@@ -100,7 +100,7 @@ function state(code) {
 async function flush(frame, partition, again) {
   const reply = await attempt(() => post(`${frame.at}${path`/partitions/${partition}/flush`}`));
   if (reply) {
-    notice(`Partition ${partition} is persisted up to offset ${reply.persisted_end_offset}.`);
+    notice(`All messages of partition ${partition} are on disk.`);
     again();
   }
 }

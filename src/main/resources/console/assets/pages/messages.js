@@ -3,7 +3,7 @@
 import * as bytes from '../bytes.js';
 import * as format from '../format.js';
 import {stringify} from '../json.js';
-import {fill, h, icon} from '../dom.js';
+import {fill, h, icon, refill} from '../dom.js';
 import {download} from '../download.js';
 import {ICONS} from '../icons.js';
 import {messageDetails, messageJson} from '../message.js';
@@ -40,11 +40,14 @@ export async function messagesPage({params, query, signal}) {
   }
   const place = h('div', {});
   let leave = new AbortController();
+  // Live stays on from one search to the next.
+  const live = {on: false};
   const show = (next) => {
-    check(next);
+    check(next, frame.topic);
+    live.restart = () => show(next).catch((e) => e.name !== 'AbortError' && fill(place, errorBox(e)));
     leave.abort();
     leave = new AbortController();
-    return results(place, frame, next, AbortSignal.any([signal, leave.signal]));
+    return results(place, frame, next, live, AbortSignal.any([signal, leave.signal]));
   };
   const node = topicFrame(frame, '', [controls(frame, wish, show), place]);
   try {
@@ -65,16 +68,13 @@ function address(frame, wish) {
   return `#${frame.at}${query.size > 0 ? `?${query}` : ''}`;
 }
 
-/** A UTC time as people write it, or microseconds; null if it is neither. */
-function micros(text) {
-  return /^\d{10,20}$/.test(text) ? BigInt(text) : format.microsOf(text.replace(' ', 'T'));
-}
-
 function controls(frame, wish, show) {
   const from = select('from', STARTS, wish.from);
   const offset = field('Offset', input('offset', {inputmode: 'numeric', placeholder: '0', value: wish.from === 'offset' ? wish.value : ''}));
-  const since = field('From (UTC)', input('since', {placeholder: '2026-12-31 10:00', value: wish.from === 'timestamp' ? wish.value : ''}));
+  const since = field('From (UTC)', input('since', {placeholder: '2026-12-31 10:00 or 15m ago', value: wish.from === 'timestamp' ? wish.value : ''}));
   const until = field('To (UTC)', input('until', {placeholder: 'now', value: wish.until}));
+  since.classList.add('time');
+  until.classList.add('time');
   const adapt = () => {
     offset.hidden = from.value !== 'offset';
     since.hidden = from.value !== 'timestamp';
@@ -112,23 +112,29 @@ function controls(frame, wish, show) {
   return h('section', {class: 'card controls', 'aria-label': 'Search messages'}, element);
 }
 
-function check({from, value, until}) {
+function check({partition, from, value, until}, topic) {
+  if (partition !== 'all' && !topic.partitions.some((p) => String(p.id) === partition)) {
+    throw new Error(`This topic has no partition ${partition}.`);
+  }
   if (from === 'offset' && !/^\d{1,20}$/.test(value)) {
     throw new Error('The offset must be a whole number, such as 0 or 4711.');
   }
   for (const time of from === 'timestamp' ? [value, until].filter((t) => t !== '') : []) {
-    if (micros(time) === null) {
-      throw new Error(`"${time}" is not a time. Write it like this: 2026-12-31 10:00:00`);
+    if (format.microsOf(time) === null) {
+      throw new Error(`"${time}" is not a date and time. Examples: 2026-12-31 10:00:00, 15m ago, 2h ago, now.`);
     }
+  }
+  if (from === 'timestamp' && value !== '' && until !== '' && format.microsOf(value) > format.microsOf(until)) {
+    throw new Error('“From” must be earlier than “To”.');
   }
 }
 
 /** Shows the first page of what was asked for, and buttons for more. */
-async function results(place, frame, wish, signal) {
+async function results(place, frame, wish, live, signal) {
   const newestFirst = wish.from === 'last';
   const rows = h('tbody', {role: 'rowgroup'});
   const shown = [];
-  const status = h('p', {class: 'hint', role: 'status'});
+  const status = h('p', {class: 'hint', role: 'status', tabindex: '-1'});
   const notes = h('div', {});
   const matches = matcher(wish.search);
   let reader;
@@ -171,9 +177,14 @@ async function results(place, frame, wish, signal) {
     }
   };
   const load = async () => {
+    const pressed = document.activeElement === more;
+    const last = rows.lastElementChild;
     stopped = false;
     more.hidden = true;
     stop.hidden = matches === null;
+    if (pressed) {
+      stop.focus();
+    }
     try {
       const goOn = () => {
         tell();
@@ -190,6 +201,10 @@ async function results(place, frame, wish, signal) {
     stop.hidden = true;
     more.hidden = reader.done;
     more.textContent = matches === null ? 'Load more' : 'Continue search';
+    // The keyboard continues with the first new message, unless it has moved elsewhere in the meantime.
+    if (pressed && [document.body, more, stop].includes(document.activeElement)) {
+      (last?.nextElementSibling?.querySelector('.opener') ?? (more.hidden ? status : more)).focus({preventScroll: true});
+    }
   };
 
   const table = h(
@@ -202,7 +217,8 @@ async function results(place, frame, wish, signal) {
   const save = button('Download', () => (shown.length === 0 ? notice('There are no messages to download.', 'bad') : download(`${frame.topic.name}.jsonl`, shown.map((m) => `${stringify(messageJson(m))}\n`).join(''))), {kind: 'quiet-button', picture: ICONS.download, title: 'Download the messages below as JSON lines'});
   const ranges = await wantedRanges(frame, wish, signal);
   reader = new MessageReader(frame.at, ranges, {backwards: newestFirst, persisted: wish.persisted});
-  fill(place, card(null, h('div', {class: 'list-head'}, status, h('div', {class: 'actions'}, newestFirst && liveSwitch(frame, wish, reader, ranges, matches, arrived, notes, signal), save)), notes, table, h('div', {class: 'actions centred'}, more, stop)));
+  const following = newestFirst && liveSwitch(frame, wish, {live, reader, ranges, matches, show: arrived, notes, left: signal});
+  refill(place, card(null, h('div', {class: 'list-head'}, status, h('div', {class: 'actions'}, following, save)), notes, table, h('div', {class: 'actions centred'}, more, stop)));
   table.hidden = true;
   if (matches === null) {
     await load();
@@ -212,21 +228,25 @@ async function results(place, frame, wish, signal) {
   }
 }
 
+async function wantedPartitions(frame, wish, signal) {
+  const {partitions} = await get(frame.at, {signal});
+  return partitions.filter((p) => wish.partition === 'all' || String(p.id) === wish.partition);
+}
+
 /** The offsets to read in each partition. */
 async function wantedRanges(frame, wish, signal) {
-  const partitions = frame.topic.partitions.filter((p) => wish.partition === 'all' || String(p.id) === wish.partition);
-  const topic = await get(frame.at, {signal});
-  const now = new Map(topic.partitions.map((p) => [p.id, offsets(p)]));
+  const partitions = await wantedPartitions(frame, wish, signal);
   return Promise.all(
-    partitions.map(async ({id}) => {
-      const {from, to} = now.get(id) ?? {from: 0n, to: 0n};
+    partitions.map(async (partition) => {
+      const {id, context} = partition;
+      const {from, to} = offsets(partition);
       if (wish.from === 'offset') {
         return {id, from: max(from, BigInt(wish.value)), to};
       }
       if (wish.from !== 'timestamp') {
-        return {id, from, to};
+        return {id, from, to, context};
       }
-      const [first, end] = await Promise.all([wish.value === '' ? from : offsetAt(frame.at, id, micros(wish.value), signal), wish.until === '' ? to : offsetAt(frame.at, id, micros(wish.until), signal)]);
+      const [first, end] = await Promise.all([wish.value === '' ? from : offsetAt(frame.at, id, format.microsOf(wish.value), signal), wish.until === '' ? to : offsetAt(frame.at, id, format.microsOf(wish.until), signal)]);
       return {id, from: first ?? to, to: end ?? to};
     }),
   );
@@ -258,7 +278,7 @@ function progress(reader, found, searched, backwards) {
   }
   const matching = `${format.count(found)} found.`;
   return reader.done
-    ? `${matching} Searched all ${total} messages.`
+    ? `${matching} Searched ${reader.total === 1n ? 'the only message' : `all ${total} messages`}.`
     : `${matching} Searched ${format.count(reader.looked)} of ${total} messages${reader.reached === null ? '' : `, ${backwards ? 'back' : 'up'} to ${format.time(reader.reached).slice(0, 19)} UTC`}.`;
 }
 
@@ -267,21 +287,24 @@ function gap(gone) {
 }
 
 /** Adds new messages at the top while it is on. One request a second tells which partitions have any. */
-function liveSwitch(frame, wish, reader, ranges, matches, show, notes, left) {
+function liveSwitch(frame, wish, {live, reader, ranges, matches, show, notes, left}) {
   const seen = (id) => reader.ends.get(id) ?? ranges.find((r) => r.id === id)?.[wish.persisted ? 'from' : 'to'];
   let stop = null;
   const toggle = h('button', {type: 'button', role: 'switch', class: 'switch', 'aria-checked': 'false', on: {click: () => (stop === null ? begin() : end())}}, h('span', {class: 'switch-knob', 'aria-hidden': 'true'}), 'Live');
   const end = () => {
     stop.abort();
     stop = null;
+    live.on = false;
     toggle.setAttribute('aria-checked', 'false');
   };
   const begin = async () => {
     stop = new AbortController();
+    live.on = true;
     toggle.setAttribute('aria-checked', 'true');
     const signal = AbortSignal.any([left, stop.signal]);
     let failed = false;
     while (!signal.aborted) {
+      await new Promise((resolve) => setTimeout(resolve, LIVE_EVERY_MILLIS));
       try {
         await look(signal);
         if (failed) {
@@ -297,15 +320,20 @@ function liveSwitch(frame, wish, reader, ranges, matches, show, notes, left) {
           }
         }
       }
-      await new Promise((resolve) => setTimeout(resolve, LIVE_EVERY_MILLIS));
     }
   };
   const look = async (signal) => {
-    const {partitions} = await get(frame.at, {signal});
-    const fresh = partitions
-      .filter((p) => seen(p.id) !== undefined)
-      .map((p) => ({id: p.id, from: seen(p.id), to: offsets(p).to}))
-      .filter((r) => r.to > r.from);
+    // Until the first page is read, it is not known which messages are new.
+    if (reader.looked === 0n && !reader.done) {
+      return;
+    }
+    const partitions = await wantedPartitions(frame, wish, signal);
+    // After a purge, offsets start at 0 again. The list also starts again when partitions are added or removed.
+    if (incarnations(partitions) !== incarnations(ranges)) {
+      await live.restart();
+      return;
+    }
+    const fresh = partitions.map((p) => ({id: p.id, from: seen(p.id), to: offsets(p).to})).filter((r) => r.to > r.from);
     if (fresh.length > 0) {
       const latest = new MessageReader(frame.at, fresh, {backwards: true, persisted: wish.persisted});
       const messages = await latest.next(PAGE, matches, signal);
@@ -314,8 +342,13 @@ function liveSwitch(frame, wish, reader, ranges, matches, show, notes, left) {
       }
     }
   };
+  if (live.on) {
+    begin();
+  }
   return toggle;
 }
+
+const incarnations = (partitions) => partitions.map((p) => `${p.id}:${p.context?.incarnation}`).join();
 
 /** A row, and below it a row with everything, which is made when it is opened. */
 function messageRows(frame, message) {

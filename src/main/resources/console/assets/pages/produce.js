@@ -53,8 +53,12 @@ function levels(frame) {
 function produceForm(frame, receipt, original) {
   const content = original === null ? new Uint8Array() : bytes.fromBase64(original.payload);
   const isText = bytes.kindOf(content) !== 'hex';
-  const copied = Array.isArray(original?.user_headers) ? original.user_headers.filter(({key, value}) => key.kind === 'string' && value.kind === 'string') : [];
-  const headers = h('div', {class: 'header-rows'}, copied.map(({key, value}) => headerRow(bytes.headerText(key), bytes.headerText(value))));
+  const payload = h('textarea', {name: 'payload', rows: 5, required: true, spellcheck: 'false', value: isText ? bytes.textOf(content) : bytes.hex(content)});
+  // A text area drops carriage returns, so an unedited copy is sent from the original bytes.
+  const unedited = payload.value;
+  const read = (as) => (isText && as === 'text' && payload.value === unedited ? content : READERS[as](payload.value));
+  const copied = Array.isArray(original?.user_headers) ? original.user_headers : [];
+  const headers = h('div', {class: 'header-rows'}, copied.map(headerRow));
   const key = input('key');
   const partition = select('partition', partitionOptions(frame.topic), original?.partition ?? '0');
   const kind = select('kind', [['partition_id', 'A partition'], ['balanced', 'Any partition'], ['messages_key', 'The partition of a key']], 'partition_id');
@@ -68,7 +72,7 @@ function produceForm(frame, receipt, original) {
   adapt();
   return form(
     [
-      field('Payload', h('textarea', {name: 'payload', rows: 5, required: true, spellcheck: 'false', value: isText ? bytes.textOf(content) : bytes.hex(content)})),
+      field('Payload', payload),
       h('div', {class: 'row'}, field('Format', select('as', [['text', 'Text'], ['hex', 'Hex'], ['base64', 'Base64']], isText ? 'text' : 'hex')), field('Send to', kind), partitionField, keyField),
       choice('Acknowledgement', 'level', levels(frame), 'topic'),
       h(
@@ -76,20 +80,32 @@ function produceForm(frame, receipt, original) {
         {open: copied.length > 0},
         h('summary', {}, 'Headers and message ID'),
         headers,
-        button('Add header', () => headers.append(headerRow()), {picture: ICONS.plus, kind: 'small'}),
+        button('Add header', () => headers.appendChild(headerRow()).querySelector('input').focus(), {picture: ICONS.plus, kind: 'small'}),
         field('Message ID', input('id', {placeholder: 'chosen by the server'}), 'A UUID or a number. Consumers can use it to detect duplicates.'),
       ),
     ],
     'Send',
-    (values) => send(frame, values, headers, receipt),
+    (values) => send(frame, values, read(values.as), headers, receipt),
     {label: 'Message'},
   );
 }
 
-function headerRow(name = '', value = '') {
-  const row = h('div', {class: 'row header-row'}, field('Name', input('header-key', {required: true, value: name})), field('Value', input('header-value', {required: true, value})));
-  row.append(button('Remove', () => row.remove(), {kind: 'small', picture: ICONS.cross}));
+function headerRow({key, value} = {}) {
+  const row = h('div', {class: 'row header-row'}, headerField('Name', 'header-key', key), headerField('Value', 'header-value', value));
+  const remove = () => {
+    row.parentElement.nextElementSibling.focus();
+    row.remove();
+  };
+  row.append(button('Remove', remove, {kind: 'small', picture: ICONS.cross}));
   return row;
+}
+
+/** A copied name or value keeps its type and bytes until it is edited. Only text can be edited. */
+function headerField(label, name, copied) {
+  const typed = copied !== undefined && copied.kind !== 'string';
+  const control = input(name, {required: true, readonly: typed, value: copied && bytes.headerText(copied), data: {copied: copied ? JSON.stringify(copied) : ''}});
+  control.addEventListener('input', () => delete control.dataset.copied);
+  return field(typed ? `${label} (${copied.kind})` : label, control);
 }
 
 function partitioning({kind, partition, key}) {
@@ -106,18 +122,17 @@ function partitioning({kind, partition, key}) {
   }
 }
 
-const textHeader = (text) => ({kind: 'string', value: bytes.toBase64(bytes.utf8(text))});
+const headerPart = ({dataset, value}) => (dataset.copied ? JSON.parse(dataset.copied) : {kind: 'string', value: bytes.toBase64(bytes.utf8(value))});
 
-async function send(frame, values, headers, receipt) {
-  const payload = READERS[values.as](values.payload);
+async function send(frame, values, payload, headers, receipt) {
   if (payload === null) {
     throw new Error(`The payload isn’t valid ${values.as === 'hex' ? 'hex' : 'Base64'}.`);
   }
-  const rows = [...headers.children].map((row) => [...row.querySelectorAll('input')].map((i) => i.value));
+  const rows = [...headers.children].map((row) => [...row.querySelectorAll('input')].map(headerPart));
   const message = {
     id: values.id.trim() === '' ? undefined : values.id.trim(),
     payload: bytes.toBase64(payload),
-    user_headers: rows.length === 0 ? undefined : rows.map(([k, v]) => ({key: textHeader(k), value: textHeader(v)})),
+    user_headers: rows.length === 0 ? undefined : rows.map(([key, value]) => ({key, value})),
   };
   const began = performance.now();
   const reply = await call('POST', `${frame.at}/messages${values.level === 'none' ? '?ack=none' : ''}`, {
@@ -125,6 +140,7 @@ async function send(frame, values, headers, receipt) {
     headers: values.level === 'persisted' ? {'Keptlog-Durability': 'persisted'} : {},
   });
   fill(receipt, shown(frame, reply, (performance.now() - began) / 1000));
+  receipt.scrollIntoView({block: 'nearest'});
 }
 
 function shown(frame, reply, seconds) {
@@ -141,7 +157,7 @@ function shown(frame, reply, seconds) {
       ['Partition', String(proof.partition_id)],
       ['Offset', h('span', {class: 'verbatim', data: {name: 'offset'}}, String(proof.base_offset))],
       ['Confirmed copies', format.count(proof.copies)],
-      ['Persisted up to', String(proof.persisted_end_offset)],
+      ['Persisted up to offset', format.lastOffset(proof.persisted_end_offset)],
       ['Epoch', String(proof.epoch)],
       proof.ledger_id !== undefined && ['Ledger and entry', `${proof.ledger_id}:${proof.entry_id}`],
     ]),

@@ -32,7 +32,7 @@ function options(frame, again) {
     h('div', {class: 'actions'}, button('Edit', () => edit(frame, again)), button('Add partitions', () => addPartitions(frame, again))),
     facts([
       ['Topic ID', String(topic.id)],
-      ['Created', format.time(topic.created_at)],
+      ['Created', format.created(topic.created_at)],
       ['Partitions', format.count(topic.partitions_count)],
       ...Object.entries(topic.options).map(([key, option]) => [TOPIC_OPTIONS[key]?.label ?? capitalized(spaced(key)), text(key, option)]),
     ]),
@@ -46,7 +46,7 @@ function danger({stream, topic, at}, again) {
   const purge = () =>
     confirmByName({
       title: 'Purge the topic',
-      text: `This deletes all ${messages} and the stored offsets of all consumers. The topic stays. This cannot be undone.`,
+      text: `This deletes ${messages} and the stored offsets of all consumers. The topic stays. This cannot be undone.`,
       name: topic.name,
       verb: 'Purge',
       act: async () => {
@@ -93,7 +93,7 @@ function edit({topic, at}, again) {
     form(
       [
         field('Name', input('name', {required: true, value: topic.name})),
-        field('Retention time', input('message_expiry', {placeholder: time}), `Currently ${time}. Examples: 7 days, 12 hours, never. Leave it empty to keep the current value.`),
+        field('Retention time', input('message_expiry', {placeholder: time}), `Currently ${time}. Examples: 7 days, 12 hours, unlimited. Leave it empty to keep the current value.`),
         field('Retention size', input('max_topic_size', {placeholder: size}), `Currently ${size}. Examples: 10 GiB, unlimited. Leave it empty to keep the current value.`),
         h('p', {class: 'hint'}, 'The other settings cannot be changed after the topic has been created.'),
       ],

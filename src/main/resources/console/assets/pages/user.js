@@ -26,7 +26,7 @@ export async function userPage({params, signal, again}) {
           button('Change password', () => changePassword(at, user)),
           ...(root ? [] : [
             button(active ? 'Deactivate' : 'Activate', () => setActive(at, user, !active, again)),
-            button('Delete', () => deleteUser(at, user), {kind: 'danger', picture: ICONS.trash}),
+            button('Delete', () => deleteUser(at, user), {kind: 'danger-quiet', picture: ICONS.trash}),
           ]),
         ],
       }),
@@ -35,7 +35,7 @@ export async function userPage({params, signal, again}) {
         facts([
           ['Status', active ? pill('active', 'good') : pill(user.status, 'plain')],
           ['User ID', String(user.id)],
-          ['Created', format.time(user.created_at)],
+          ['Created', format.created(user.created_at)],
           ['Permissions', inWords(user.permissions)],
         ]),
       ),
@@ -66,7 +66,7 @@ function changePassword(at, user) {
   dialog(`Change the password of ${user.username}`, (close) =>
     form(
       [
-        field('Current password', input('current', {required: true, type: 'password', autocomplete: 'current-password'}), `The present password of ${user.username}.`),
+        field('Current password', input('current', {required: true, type: 'password', autocomplete: 'current-password'}), `The current password of ${user.username}.`),
         field('New password', input('next', {required: true, type: 'password', autocomplete: 'new-password'}), '3 to 100 characters. Other sessions of the user end; access tokens stay valid.'),
       ],
       'Change',

@@ -89,6 +89,7 @@ class ConsoleMessagesIT extends ConsoleFixture {
         assertThat(offsets()).asString().startsWith("1:1 1:0 0:119");
         browser.button("Load more");
         browser.awaitText("main [role=status]", "100 of 122 messages");
+        browser.awaitTrue("return document.activeElement === document.querySelectorAll('.opener')[50]");
         browser.type("search", "NEEDLE");
         browser.button("Search");
         browser.awaitText("main [role=status]", "1 found. Searched all 122 messages.");
@@ -110,11 +111,49 @@ class ConsoleMessagesIT extends ConsoleFixture {
         browser.type("since", Long.toString(at));
         browser.button("Search");
         browser.awaitText("main [role=status]", "20 of 20 messages");
+        browser.type("since", "15m ago");
+        browser.type("until", "now");
+        browser.button("Search");
+        browser.awaitText("main [role=status]", "50 of 120 messages");
+        browser.type("until", "1h ago");
+        browser.button("Search");
+        browser.awaitText("[role=alert]", "must be earlier");
         browser.type("since", "yesterday");
         browser.button("Search");
-        browser.awaitText("[role=alert]", "\"yesterday\" is not a time.");
+        browser.awaitText("[role=alert]", "\"yesterday\" is not a date and time.");
         browser.page(topic + "?partition=0&from=offset&value=1000");
         browser.awaitText("main [role=status]", "No messages.");
+    }
+
+    @Test
+    void timesAreReadAsTheConsoleAndOtherProgramsWriteThem() {
+        String read = "const format = await import('/assets/format.js'); return String(format.microsOf(arguments[0]))";
+        assertThat(List.of(
+                        "2026-01-01", "2026-01-01 00:00", "2026-01-01T01:00:00+01:00", "1767225600", "1767225600000"))
+                .allSatisfy(time -> assertThat(browser.await(read, time)).isEqualTo("1767225600000000"));
+        assertThat(browser.await(read, "2026-01-01 00:00:00.123456 UTC")).isEqualTo("1767225600123456");
+        assertThat(List.of("5", "2026-02-31", "2026-13-01", "2026-01-01 25:00"))
+                .allSatisfy(time -> assertThat(browser.await(read, time)).isEqualTo("null"));
+    }
+
+    @Test
+    void aCopyHasTheSameBytesAndTypedHeaders() {
+        String topic = topicWith("copied", 0);
+        String header = "{'key': {'kind': 'string', 'value': 'bg=='}, 'value': {'kind': 'uint8', 'value': 'Bw=='}}";
+        String payload = Client.base64("one\r\n" + "é".repeat(3000));
+        client.messages(topic, "{'payload': '" + payload + "', 'user_headers': [" + header + "]}")
+                .expect(201);
+        logIn();
+        browser.page(topic);
+        browser.awaitText(".preview", "ééé");
+        browser.find(".opener").click();
+        browser.find("a", "Produce a copy").click();
+        browser.button("Send");
+        browser.awaitText("[aria-live] .card", "The message is on disk");
+        assertThat(browser.find("[aria-live] .facts").getText()).containsPattern("Persisted up to offset\\s+1\\s");
+        var both = client.tryPoll(topic, 0, 0, 2);
+        assertThat(both.text("/messages/1/payload")).isEqualTo(payload);
+        assertThat(both.at("/messages/1/user_headers")).isEqualTo(both.at("/messages/0/user_headers"));
     }
 
     @Test
@@ -194,6 +233,13 @@ class ConsoleMessagesIT extends ConsoleFixture {
         browser.awaitText("table", "live two");
         assertThat(offsets()).as("newest first, each once").isEqualTo("0:4 0:3 0:2 0:1 0:0");
         browser.screenshot("wide-light-following");
+        browser.type("search", "live");
+        browser.button("Search");
+        browser.awaitText("main [role=status]", "2 found.");
+        client.delete(topic + "/purge").expect(204);
+        client.produce(topic, 0, "live after a search and a purge");
+        browser.awaitText("table", "live after a search and a purge");
+        assertThat(offsets()).isEqualTo("0:0");
         client.delete(topic).expect(204);
         browser.awaitText("main [role=alert]", "not_found");
         browser.awaitTrue("return document.querySelector('[role=switch]').ariaChecked === 'false'");
