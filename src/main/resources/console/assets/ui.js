@@ -177,6 +177,8 @@ export function dialog(title, build) {
     element.remove();
     if (before?.isConnected) {
       before.focus();
+    } else if (document.activeElement === document.body) {
+      document.querySelector('h1')?.focus({preventScroll: true});
     }
   });
   document.body.append(element);
@@ -207,7 +209,8 @@ export function confirmByName({title, text, name, verb, act}) {
 /** Says that something has happened. */
 export function notice(text, tone = 'good') {
   const element = h('div', {class: `notice ${tone}`}, icon(tone === 'good' ? ICONS.check : ICONS.warn), h('span', {}, text));
-  const place = document.getElementById('notices');
+  // Behind an open dialog, a notice would be dimmed and not read aloud.
+  const place = document.querySelector('dialog[open] .notices') ?? document.getElementById('notices');
   place.append(element);
   setTimeout(() => element.remove(), NOTICE_MILLIS);
 }

@@ -57,6 +57,7 @@ function show(name, token) {
     h('pre', {class: 'payload', tabindex: '0', 'aria-label': 'Token', role: 'region', data: {name: 'token'}}, token),
     h('p', {class: 'hint'}, 'Applications send it in the header “Authorization: Bearer …”.'),
     h('div', {class: 'actions'}, copyButton('token', () => token), button('Done', close, {kind: 'primary'})),
+    h('div', {class: 'notices', role: 'status'}),
   ]);
 }
 

@@ -88,7 +88,11 @@ class ConsoleAccessIT extends ConsoleFixture {
         browser.button("dialog", "Create");
         String token = browser.find("dialog [data-name=token]").getText();
         client.as("Bearer " + token).get("/streams").expect(200);
+        browser.button("dialog", "Copy");
+        browser.find("dialog .notice");
         browser.button("dialog", "Done");
+        browser.awaitGone("dialog");
+        browser.awaitTrue("return document.activeElement !== document.body");
         browser.awaitText("table", "pipeline");
         assertThat((String) browser.run("return document.body.textContent")).doesNotContain(token);
         browser.find("button[aria-label='Delete: pipeline']").click();
