@@ -31,7 +31,8 @@ BRIDGE = "keptlog-br"
 LOGIN = "Basic " + base64.b64encode(b"root:runbook-pass-1").decode()
 TOPIC = "/streams/shop/topics/orders"
 PULSAR_TOPIC = "/persistent/public/default/other"
-PARTITIONS = 4
+# Enough for each broker to get some.
+PARTITIONS = 16
 
 
 def run(*command, **options):
@@ -415,6 +416,8 @@ def follow():
 def clean():
     for machine in Machine.all:
         machine.stop(signal.SIGKILL)
+        # A namespace, and with it its link, lives on while its sockets close.
+        subprocess.run(["ip", "link", "delete", f"k{Machine.all.index(machine)}"], capture_output=True)
         subprocess.run(["ip", "netns", "delete", machine.namespace()], capture_output=True)
         shutil.rmtree(Path("/etc/netns") / machine.namespace(), ignore_errors=True)
     subprocess.run(["ip", "link", "delete", BRIDGE], capture_output=True)
