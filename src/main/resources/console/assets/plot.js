@@ -7,11 +7,21 @@ const HEIGHT = 160;
 const SPAN_MIN_SECONDS = 300;
 /** Labels have no seconds, so the grid must not be finer than a minute. */
 const TIME_STEPS = [60, 120, 300, 600, 900, 1800, 3600];
+/** Samples come every five seconds. If two are further apart than this, the server was stopped or frozen in between. */
+const GAP_SECONDS = 9;
 
 /** The indexes of values without a neighbour. No line reaches them, so they are drawn as dots. */
 const isolated = (values) => values.flatMap((value, i) => (value !== null && (values[i - 1] ?? values[i + 1] ?? null) === null ? [i] : []));
 
-const clock = (seconds) => new Date(seconds * 1000).toISOString().slice(11, 16);
+const clock = (seconds) => new Date(seconds * 1000).toISOString().slice(11, 19);
+
+/** Adds an empty sample at both ends of each gap, so that no line crosses it and the pointer finds no value in it. */
+function withGaps(samples) {
+  return samples.flatMap((sample, i) => {
+    const before = samples[i - 1]?.time ?? sample.time;
+    return sample.time - before > GAP_SECONDS ? [{time: before + 1, missing: true}, {time: sample.time - 1, missing: true}, sample] : [sample];
+  });
+}
 
 /** A colour of the style sheet as the canvas wants it. */
 function colour(name) {
@@ -71,7 +81,7 @@ export function plot(uPlot, {title, note, series, format, steps, least}) {
           y: {range: (_, low, high) => [0, Math.max((high ?? 0) * 1.15, least)]},
         },
         axes: [
-          {...axis, size: 26, space: 70, incrs: TIME_STEPS, values: (_, ticks) => ticks.map(clock)},
+          {...axis, size: 26, space: 70, incrs: TIME_STEPS, values: (_, ticks) => ticks.map((tick) => clock(tick).slice(0, 5))},
           {...axis, size: 72, space: 34, incrs: steps, values: (_, ticks) => ticks.map(format)},
         ],
         series: [
@@ -94,7 +104,8 @@ export function plot(uPlot, {title, note, series, format, steps, least}) {
     figure,
     /** Shows the samples; the last value of each series is also text. */
     update(samples) {
-      data = [samples.map((s) => s.time), ...series.map((s) => samples.map(s.value))];
+      const points = withGaps(samples);
+      data = [points.map((p) => p.time), ...series.map((s) => points.map((p) => (p.missing ? null : s.value(p))))];
       if (chart === null) {
         build();
         resized.observe(canvas);

@@ -8,13 +8,13 @@ const CHUNK_MAX = 1_000;
 const BUFFERED_MAX = 4_000;
 
 export const max = (a, b) => (a > b ? a : b);
+const min = (a, b) => (a < b ? a : b);
 
 export class MessageReader {
   #at;
   #lanes;
   #backwards;
   #persisted;
-  /** Kept when a request fails, so that the next call returns them. */
   #found = [];
 
   /** Messages to look at, and how many of them were looked at. */
@@ -71,8 +71,12 @@ export class MessageReader {
         }
       } while (found.length < count && lane.ready.length > 0);
     }
-    this.#found = [];
-    return found;
+    return this.takeFound();
+  }
+
+  /** After `next` has failed, returns the messages that it had found until then. */
+  takeFound() {
+    return this.#found.splice(0);
   }
 
   #isBefore(a, b) {
@@ -84,18 +88,19 @@ export class MessageReader {
     while (lane.ready.length === 0 && lane.from < lane.to) {
       const size = lane.to - lane.from < chunk ? lane.to - lane.from : chunk;
       const start = this.#backwards ? lane.to - size : lane.from;
-      lane.ready = await this.#read(lane.id, start, start + size, signal);
-      this.looked += size - BigInt(lane.ready.length);
+      const {messages, end} = await this.#read(lane.id, start, start + size, signal);
+      lane.ready = messages;
+      this.looked += end - start - BigInt(lane.ready.length);
       if (this.#backwards) {
         lane.to = start;
       } else {
-        lane.from = start + size;
+        lane.from = end;
         lane.ready.reverse();
       }
     }
   }
 
-  /** One reply may have fewer messages than asked for, because its size is limited. */
+  /** One reply may have fewer messages than asked for, because its size is limited or damage follows. */
   async #read(partition, start, end, signal) {
     const all = [];
     let at = start;
@@ -106,7 +111,7 @@ export class MessageReader {
       }
       const polled = await get(`${this.#at}/messages?${query}`, {signal});
       if (polled.gap) {
-        this.gaps.push({...polled.gap, partition});
+        this.#addGap({...polled.gap, partition, from_offset: BigInt(polled.gap.from_offset), to_offset: BigInt(polled.gap.to_offset)});
       }
       if (polled.messages.length === 0) {
         break;
@@ -119,8 +124,22 @@ export class MessageReader {
           this.ends.set(partition, max(at, this.ends.get(partition) ?? 0n));
         }
       }
+      if (!this.#backwards) {
+        // These messages can be shown even if the next request fails.
+        return {messages: all, end: min(at, end)};
+      }
     }
-    return all;
+    return {messages: all, end};
+  }
+
+  /** The server reports a long gap again for each chunk that begins in it. */
+  #addGap(gap) {
+    const known = this.gaps.find((g) => g.partition === gap.partition && g.reason === gap.reason && g.to_offset === gap.to_offset);
+    if (known === undefined) {
+      this.gaps.push(gap);
+    } else {
+      known.from_offset = min(known.from_offset, gap.from_offset);
+    }
   }
 }
 

@@ -82,7 +82,7 @@ final class VerifyCommand implements Callable<Integer> {
                 .append(finding.found().name().toLowerCase(Locale.ROOT));
         if (finding.fromOffset() >= 0) {
             line.append("  from offset ").append(finding.fromOffset());
-            line.append(finding.toOffset() < 0 ? "" : " to " + finding.toOffset());
+            line.append(finding.toOffset() < 0 ? "" : " to " + finding.toOffset() + " (exclusive)");
         }
         return line.append("  ")
                 .append(finding.file())

@@ -195,7 +195,9 @@ async function results(place, frame, wish, live, signal) {
       fill(notes, reader.gaps.map(gap));
     } catch (e) {
       if (!signal.aborted) {
-        fill(notes, errorBox(e));
+        add(reader.takeFound(), false);
+        tell();
+        fill(notes, reader.gaps.map(gap), errorBox(e));
       }
     }
     stop.hidden = true;

@@ -38,9 +38,13 @@ function tile(name, value, detail) {
   return h('div', {class: 'tile'}, h('span', {class: 'tile-name'}, name), h('span', {class: 'tile-value'}, value), h('span', {class: 'tile-detail'}, detail));
 }
 
+function showEmptyTiles(tiles, reason) {
+  fill(tiles, ['Produced', 'Consumed', 'Acknowledgement latency', 'At risk'].map((name) => tile(name, '–', reason)));
+}
+
 function showTiles(tiles, last) {
   if (last === undefined) {
-    fill(tiles, ['Produced', 'Consumed', 'Acknowledgement latency', 'At risk'].map((name) => tile(name, '–', 'no data yet')));
+    showEmptyTiles(tiles, 'no data yet');
     return;
   }
   const durability = last.persisted.p99 === null ? 'replicated' : 'persisted';
@@ -92,6 +96,7 @@ async function showPlots(place, trouble, tiles, signal) {
       place.hidden = true;
       fill(trouble, empty('You can’t see the server’s metrics', 'Ask an administrator for the permission “Read servers”.', h('a', {class: 'button', href: '#/streams'}, 'Go to streams')));
     } else {
+      showEmptyTiles(tiles, 'no current data');
       fill(trouble, errorBox(problem));
     }
   });
@@ -135,8 +140,8 @@ function disk(durability) {
       ['Open recovery reports', durability.open_reports === 0 ? pill('none', 'good') : h('a', {href: '#/recovery'}, pill(String(durability.open_reports), 'warn'))],
       found && ['Disk check', pill(verdict.text, verdict.tone)],
       found && ['File system', found.file_system],
-      found?.sync && ['fsync p50', format.latency(found.sync.p50_micros / 1e6)],
-      found?.sync && ['fsync p99', format.latency(found.sync.p99_micros / 1e6)],
+      found?.sync && ['Disk check: fsync p50', format.latency(found.sync.p50_micros / 1e6)],
+      found?.sync && ['Disk check: fsync p99', format.latency(found.sync.p99_micros / 1e6)],
       found && found.free_bytes >= 0 && ['Free space', format.bytes(found.free_bytes)],
       Number(durability.quarantine_bytes) > 0 && ['Quarantine', format.bytes(durability.quarantine_bytes)],
     ]),

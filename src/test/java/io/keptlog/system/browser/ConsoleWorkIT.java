@@ -138,6 +138,68 @@ class ConsoleWorkIT extends ConsoleFixture {
         browser.awaitTrue("return document.querySelector('.tile-value').textContent !== '–'");
     }
 
+    @Test
+    void theOverviewShowsNoOldFiguresWhileTheServerIsUnreachable() {
+        logIn();
+        browser.awaitText(".tiles", "/s");
+        browser.run("window.realFetch = window.fetch; window.fetch = () => Promise.reject(new TypeError())");
+        browser.awaitText(".tiles", "no current data");
+        browser.run("window.fetch = window.realFetch");
+        browser.awaitText(".tiles", "/s");
+    }
+
+    @Test
+    void aPlotDrawsNoLineAcrossAnOutage() {
+        logIn();
+        Object drawn = browser.await(
+                """
+                const {plot} = await import('/assets/plot.js');
+                let values;
+                class Chart {
+                  cursor = {idx: 1};
+                  constructor(options, data) { values = data[1]; }
+                }
+                const shown = plot(Chart, {format: String, series: [{name: 'rate', tone: 'one', value: () => 7}]});
+                shown.update([0, 5, 11, 60, 65].map((time) => ({time})));
+                return `${JSON.stringify(values)} ${shown.figure.querySelector('.quiet').textContent}`;
+                """);
+        assertThat(drawn).isEqualTo("[7,7,7,null,null,7,7] at 00:00:05");
+    }
+
+    @Test
+    void theMessagesBeforeDamageAreShownWithTheError() {
+        String topic = topicWith("damaged", 3);
+        logIn();
+        browser.run(
+                """
+                const real = window.fetch;
+                window.fetch = async (url, options) => url.searchParams.get('value') === '2'
+                    ? Response.json({code: 'partition_damaged', reason: 'Damaged.'}, {status: 500})
+                    : real(String(url).replace('count=3', 'count=2'), options);
+                """);
+        browser.page(topic + "?from=first");
+        browser.awaitText(".error", "Damaged.");
+        assertThat(browser.all("tr.message")).hasSize(2);
+    }
+
+    @Test
+    void aLongGapIsReportedOnce() {
+        logIn();
+        browser.page("/tokens");
+        Object gaps = browser.await(
+                """
+                const {MessageReader} = await import('/assets/reader.js');
+                const real = window.fetch;
+                window.fetch = async (url) => Response.json({messages: [],
+                    gap: {from_offset: url.searchParams.get('value'), to_offset: 1000, reason: 'damage'}});
+                const reader = new MessageReader('/topic', [{id: 0, from: 0n, to: 1000n}], {backwards: true});
+                await reader.next(50, null);
+                window.fetch = real;
+                return reader.gaps.map((gap) => `${gap.from_offset} to ${gap.to_offset}`).join();
+                """);
+        assertThat(gaps).isEqualTo("0 to 1000");
+    }
+
     /** What a cluster answers, in the shapes of http.dto.cluster: the pages alone are looked at here. */
     private void answersOfACluster(String topic) {
         browser.run(
