@@ -123,10 +123,10 @@ public final class Sessions {
      * @throws KeptlogException UNAUTHENTICATED
      */
     public Caller verify(String token) {
-        if (!JWT.matcher(token).matches()) {
+        Verified remembered = verified.getIfPresent(token);
+        if (remembered == null && !JWT.matcher(token).matches()) {
             throw refused("The access token is not valid.");
         }
-        Verified remembered = verified.getIfPresent(token);
         Verified known = remembered == null ? decode(token) : remembered;
         Caller.Session session = known.session();
         if (users.isRevoked(session.jwtId())) {

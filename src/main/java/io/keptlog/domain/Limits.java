@@ -239,6 +239,8 @@ public final class Limits {
     public static final int SYNC_CROWD = 8;
     /** ... at most this long. */
     public static final long SYNC_GATHER_MAX_NANOS = 1_000_000;
+    /** An fsync of this much spends its time on the data. Neither zeros in advance nor waiting for more writers pay off then. */
+    public static final int SYNC_LARGE_BYTES = 96 << 10;
     /** If the last fsync took no longer than this, a lone writer runs the next one on its own thread ... */
     public static final long SYNC_QUICK_NANOS = 1_000_000;
     /** ... unless its deadline is closer than this. */

@@ -291,6 +291,11 @@ final class LogAppender implements SyncTarget {
         }
 
         @Override
+        public boolean hasLargeSyncs() {
+            return log.hasLargeSyncs();
+        }
+
+        @Override
         public long sync() throws IOException {
             long start = System.nanoTime();
             Tail covers = log.end();

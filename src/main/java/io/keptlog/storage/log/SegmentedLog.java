@@ -9,6 +9,7 @@ import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Fault;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.message.MessageBatch;
@@ -49,6 +50,7 @@ import org.slf4j.LoggerFactory;
 final class SegmentedLog implements PartitionLog {
     private static final Logger LOG = LoggerFactory.getLogger(SegmentedLog.class);
     private static final int READ_TRIES = 100;
+    private static final int SYNCS_IN_AVERAGE = 16;
 
     /** Whether the log takes writes, and the reason if it does not. */
     record Condition(LogStatus.State state, String reason, boolean deleted) {}
@@ -68,6 +70,9 @@ final class SegmentedLog implements PartitionLog {
     private volatile List<LogSegment> segments;
     private volatile boolean draining;
     private volatile boolean zeroAhead;
+    /** A moving average. Only the running fsync changes it. */
+    private volatile long bytesPerSync;
+
     private volatile long dirtySinceNanos;
     /** The epochs before this start; they end at {@link #recoveredEnd}. */
     private final EpochHistory earlierEpochs;
@@ -317,7 +322,7 @@ final class SegmentedLog implements PartitionLog {
                     case OPEN -> found == null
                             ? null
                             : "messages from offset " + found.fromOffset() + " to " + found.toOffset()
-                                    + " cannot be read: " + found.getMessage();
+                                    + " (exclusive) cannot be read: " + found.getMessage();
                     case FENCED, DAMAGED, READ_ONLY -> now.reason();
                     case CLOSED -> null;
                 };
@@ -457,6 +462,8 @@ final class SegmentedLog implements PartitionLog {
 
     /** Only for the thread that runs the fsync, after it succeeded. */
     void synced(Tail newSynced) {
+        long average = bytesPerSync;
+        bytesPerSync = average + (newSynced.bytes() - synced.bytes() - average) / SYNCS_IN_AVERAGE;
         synced = newSynced;
         syncWatch.tell();
     }
@@ -499,9 +506,14 @@ final class SegmentedLog implements PartitionLog {
         return end.endOffset() > synced.endOffset();
     }
 
-    /** Whether to write zeros ahead of the appends. They make fsync faster, so this starts with the first write that waits for one. */
+    /** Whether to write zeros ahead of the appends. They make fsync faster, so this starts with the first write that waits for one.
+     * It pauses while fsyncs are large: then writing everything twice costs more than it saves. */
     boolean zeroAhead() {
-        return zeroAhead;
+        return zeroAhead && !hasLargeSyncs();
+    }
+
+    boolean hasLargeSyncs() {
+        return bytesPerSync >= Limits.SYNC_LARGE_BYTES;
     }
 
     void wantZeroAhead() {

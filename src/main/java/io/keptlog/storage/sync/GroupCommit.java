@@ -302,7 +302,7 @@ public final class GroupCommit {
                 // A crowd that was just released writes again within about one fsync: waiting that long lets it share
                 // the next one.
                 boolean crowd = covered.size() >= Limits.SYNC_CROWD;
-                gatherNanos = crowd ? Math.min(nanos, Limits.SYNC_GATHER_MAX_NANOS) : 0;
+                gatherNanos = crowd && !log.hasLargeSyncs() ? Math.min(nanos, Limits.SYNC_GATHER_MAX_NANOS) : 0;
                 quick = !crowd && nanos <= Limits.SYNC_QUICK_NANOS;
             }
             if (!waiters.isEmpty()) {
@@ -394,6 +394,11 @@ public final class GroupCommit {
 
         /** Whether an fsync has anything to do. Called by any thread; may be wrong for a moment. */
         boolean dirty();
+
+        /** Whether recent fsyncs had so much to write that sharing them with more writers saves nothing. */
+        default boolean hasLargeSyncs() {
+            return false;
+        }
 
         /**
          * Puts everything that was appended before this call on stable storage. Never called twice at the same time, and never again after it

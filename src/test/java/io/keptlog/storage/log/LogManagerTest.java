@@ -102,6 +102,36 @@ class LogManagerTest {
         }
     }
 
+    /** Large batches are written to space without zeros, small ones to space with them. */
+    @Test
+    void aPowerCutLosesNothingPersistedWhenLargeAndSmallBatchesTakeTurns() {
+        long seed = seed("aPowerCutLosesNothingPersistedWhenLargeAndSmallBatchesTakeTurns");
+        var random = new Random(seed);
+        var machine = new SimulatedFiles(seed, SimulatedFiles.Options.HARSH);
+        try (var fixture = new StoreFixture(machine, DATA)) {
+            PartitionSpec spec = fixture.create(new LogOptions(1 << 20, Durability.PERSISTED, 1000, 1 << 20, false))
+                    .spec();
+            for (int life = 0; life < 4; life++) {
+                PartitionLog log = fixture.find(spec);
+                int batches = 10 + random.nextInt(60);
+                for (int i = 0; i < batches; i++) {
+                    log.syncTarget()
+                            .awaitPersisted(
+                                    log.append(TestBatches.batch(1, i < 10 ? 300_000 : 40_000), soon())
+                                            .endOffset(),
+                                    soon());
+                }
+                List<Read> persisted = readAll(log);
+                log.append(TestBatches.batch(1, 300_000), soon());
+                machine = machine.powerCut(random);
+                fixture.on(machine);
+                assertThat(fixture.find(spec).status().state()).isEqualTo(LogStatus.State.OPEN);
+                assertThat(readAll(fixture.find(spec)).subList(0, persisted.size()))
+                        .isEqualTo(persisted);
+            }
+        }
+    }
+
     /** @return what is on stable storage at least */
     private static long appendAtRandom(PartitionLog log, Random random, List<Read> expected, Durability durability) {
         long synced = 0;

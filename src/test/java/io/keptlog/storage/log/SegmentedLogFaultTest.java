@@ -122,6 +122,22 @@ class SegmentedLogFaultTest {
     }
 
     @Test
+    void largePersistedBatchesAreNotWrittenTwice() {
+        PartitionLog log = fixture.create(PERSISTED);
+        appendPersisted(log, 1, 2 << 20);
+        untilQuiet();
+        files.clearEvents();
+        for (int i = 0; i < 16; i++) {
+            appendPersisted(log, 1, 1 << 20);
+        }
+        assertThat(files.events().stream()
+                        .filter(event -> event.call() == Call.WRITE)
+                        .mapToLong(Event::length)
+                        .sum())
+                .isBetween(16L << 20, 17L << 20);
+    }
+
+    @Test
     void aReplicatedAckWaitsForNoSync() {
         PartitionLog log = fixture.create(new LogOptions(8192, Durability.REPLICATED, 1, 0, false));
         FaultyFiles.Hold hold = files.hold(Call.SYNC, LOGS);
