@@ -5,7 +5,7 @@
 #   docker build -t keptlog .
 #   docker run --read-only --tmpfs /tmp -v keptlog:/data -p 127.0.0.1:3000:3000 keptlog
 #
-# Runs as user 10001 on a read-only root; everything that is kept lies in the volume /data. SIGTERM reaches the JVM directly (exec form)
+# Runs as user 10001 on a read-only root; everything that is kept lies in the volume /data. SIGTERM reaches the JVM directly (exec)
 # and the stop takes at most 8 s, below the 10 s that container engines wait.
 
 FROM docker.io/library/maven:3.9-eclipse-temurin-25 AS build
@@ -24,7 +24,9 @@ RUN jlink --output /opt/jre --no-header-files --no-man-pages --compress=zip-6 \
 
 FROM runtime AS trained
 COPY --from=build /app /app
-RUN /opt/jre/bin/java -XX:AOTCacheOutput=/app/keptlog.aot -cp /app/keptlog.jar io.keptlog.TrainingRun
+# The JVM loads every class of its cache, so a single node starts sooner and needs less memory without those of a cluster.
+RUN /opt/jre/bin/java -XX:AOTCacheOutput=/app/keptlog.aot -cp /app/keptlog.jar io.keptlog.TrainingRun 10 single \
+ && /opt/jre/bin/java -XX:AOTCacheOutput=/app/cluster-keptlog.aot -cp /app/keptlog.jar io.keptlog.TrainingRun
 
 FROM docker.io/library/debian:13-slim
 LABEL org.opencontainers.image.title="Keptlog" \
@@ -33,7 +35,7 @@ LABEL org.opencontainers.image.title="Keptlog" \
 COPY --from=runtime /opt/jre /opt/jre
 COPY --from=trained /app/lib /app/lib
 COPY --from=trained /app/keptlog.jar /app/keptlog.jar
-COPY --from=trained /app/keptlog.aot /app/keptlog.aot
+COPY --from=trained /app/*.aot /app/
 COPY LICENSE /app/LICENSE
 # The volume takes over the owner of this directory.
 RUN install -d -o 10001 -g 10001 -m 0750 /data
@@ -52,4 +54,4 @@ HEALTHCHECK --interval=15s --timeout=5s --start-period=60s --retries=3 \
 # The heap gets two fifths of the container's memory. The JVM takes about 170 MB besides, the health check some; the rest is for pages of
 # segments, which the kernel counts to the container as well. Native memory that was used once is given back every ten seconds.
 # Without the cache, or with one that does not fit, it starts as well. The cache's objects must fit into the initial heap, which is tiny in a small container.
-ENTRYPOINT ["/opt/jre/bin/java", "-XX:AOTCache=/app/keptlog.aot", "-XX:MinHeapSize=64m", "-XX:MaxRAMPercentage=40", "-XX:TrimNativeHeapInterval=10000", "-XX:+ExitOnOutOfMemoryError", "-jar", "/app/keptlog.jar"]
+ENTRYPOINT ["/bin/bash", "-c", "exec /opt/jre/bin/java -XX:AOTCache=/app/${KEPTLOG_CLUSTER_METADATA_URI:+cluster-}keptlog.aot \"$@\"", "java", "-XX:MinHeapSize=64m", "-XX:MaxRAMPercentage=40", "-XX:TrimNativeHeapInterval=10000", "-XX:+ExitOnOutOfMemoryError", "-jar", "/app/keptlog.jar"]

@@ -588,7 +588,6 @@
               <arguments>
                 <argument>-XX:TieredStopAtLevel=1</argument>
                 <argument>-XX:+UseSerialGC</argument>
-                <argument>${keptlog.jvm}</argument>
                 <argument>-classpath</argument>
                 <classpath/>
                 <argument>src/packaging/BeanDefinitions.java</argument>

@@ -106,9 +106,6 @@ public class Keptlog {
         AheadOfTime.decide(event.getEnvironment());
         boolean cluster = event.getEnvironment().containsProperty(ClusterConfiguration.METADATA_URI);
 
-        if (!cluster) {
-            FileStoreConfiguration.loadEarly();
-        }
         event.getSpringApplication()
                 .addPrimarySources(List.of(cluster ? ClusterConfiguration.class : FileStoreConfiguration.class));
     }

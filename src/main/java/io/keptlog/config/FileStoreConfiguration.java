@@ -6,7 +6,6 @@ import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.metrics.StoreMeters;
-import io.keptlog.storage.CatalogJson;
 import io.keptlog.storage.PartitionLogs;
 import io.keptlog.storage.RecoveryReports.QuarantineFiles;
 import io.keptlog.storage.file.DataDirectory;
@@ -140,13 +139,5 @@ public class FileStoreConfiguration {
     @Bean
     SigningKey signingKey(DataDirectory data) {
         return SigningKey.load(data.root());
-    }
-
-    /** Links the native calls and prepares the catalog's JSON on another thread, while Spring has yet to get to the store. */
-    public static void loadEarly() {
-        Thread.ofPlatform().daemon().name("store-preload").start(() -> {
-            var unusedFiles = FileLayer.system();
-            var unusedCatalog = CatalogJson.decodeState(CatalogJson.encode(CatalogState.EMPTY));
-        });
     }
 }

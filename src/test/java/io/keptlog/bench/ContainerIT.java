@@ -33,7 +33,7 @@ import java.util.function.BinaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import java.util.zip.CRC32C;
+import java.util.zip.CRC32;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -79,7 +79,9 @@ class ContainerIT {
         assertThat(Files.getFileStore(directory).getUsableSpace())
                 .as("bytes that are free on the disk")
                 .isGreaterThan(3L * GIBIBYTES << 30);
-        var image = new ImageCommands(UnpackedJar.imageCommand("ENTRYPOINT"), UnpackedJar.imageCommand("CMD"));
+        Path app = UnpackedJar.directory("1 single");
+        var image =
+                new ImageCommands(UnpackedJar.imageCommand(app, "ENTRYPOINT"), UnpackedJar.imageCommand(app, "CMD"));
         BinaryOperator<Usage> larger = BinaryOperator.maxBy(Comparator.comparingLong(Usage::withoutFilePages));
         try (MemoryGroup group = MemoryGroup.make(LIMIT);
                 var memory = new Sampler(50, () -> most.accumulateAndGet(group.usage(), larger))) {
@@ -243,7 +245,7 @@ class ContainerIT {
     private void requireWhole(Client client, String topic) {
         long begin = System.nanoTime();
         // What a burst had sent and not waited for is still being stored while this reads.
-        var read = new CRC32C();
+        var read = new CRC32();
         client.read(topic, 0, poll -> read.update(poll.body()));
         var lines = new ByteArrayOutputStream();
         for (JsonNode message : JsonMapper.shared()
@@ -253,7 +255,7 @@ class ContainerIT {
             lines.write('\n');
         }
         byte[] batch = lines.toByteArray();
-        var expected = new CRC32C();
+        var expected = new CRC32();
         for (long batches = end(client, topic) / BATCH; batches > 0; batches--) {
             expected.update(batch);
         }

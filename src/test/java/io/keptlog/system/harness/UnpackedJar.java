@@ -41,7 +41,7 @@ public final class UnpackedJar {
     }
 
     /** A command of {@code Dockerfile}, with this JVM and this jar. The instruction is ENTRYPOINT, or CMD for the health check. */
-    public static List<String> imageCommand(String instruction) throws IOException {
+    public static List<String> imageCommand(Path app, String instruction) throws IOException {
         String list = Pattern.compile("(?m)^ *" + instruction + " (\\[.*])$")
                 .matcher(Files.readString(Path.of("Dockerfile")))
                 .results()
@@ -49,28 +49,32 @@ public final class UnpackedJar {
                 .orElseThrow()
                 .group(1);
         return Stream.of(JsonMapper.shared().readValue(list, String[].class))
-                .map(word ->
-                        word.replace("/app/", directory() + "/").replace("/opt/jre/bin/java", ServerProcess.java()))
+                .map(word -> word.replace("/app/", app + "/").replace("/opt/jre/bin/java", ServerProcess.java()))
                 .toList();
     }
 
     /** Has what the image has in {@code /app}. */
-    public static synchronized Path directory() {
+    public static Path directory() {
+        return directory(System.getProperty("training", "1"));
+    }
+
+    /** @param training the arguments of TrainingRun */
+    public static synchronized Path directory(String training) {
         // Tests run in several processes.
         try (var file = FileChannel.open(
-                        ServerProcess.jar().resolveSibling("unpack.lock"),
+                        ServerProcess.jar().resolveSibling("unpack-" + training.replace(' ', '-') + ".lock"),
                         StandardOpenOption.CREATE,
                         StandardOpenOption.WRITE);
                 var lock = file.lock()) {
-            return unpackOnce();
+            return unpackOnce(training);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    private static Path unpackOnce() {
+    private static Path unpackOnce(String training) {
         Path packed = ServerProcess.jar();
-        String training = System.getProperty("training", "1");
+
         Path directory = packed.resolveSibling("system-tests").resolve("app-" + training.replace(' ', '-'));
         Path cache = directory.resolve(CACHE);
         if (cache.toFile().lastModified() <= packed.toFile().lastModified()) {
