@@ -4019,6 +4019,12 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/PartitionDurability"
+        problems:
+          type: array
+          description: "Damage and faults that are known already: those of the server\
+            \ that answers, and all open recovery reports."
+          items:
+            type: string
     FailureVerdict:
       type: object
       properties:
@@ -4858,6 +4864,11 @@ components:
           oneOf:
           - $ref: "#/components/schemas/Disk"
           - type: "null"
+        fault_reasons:
+          type: array
+          description: "The first ten of them, each with its reason."
+          items:
+            type: string
         faults:
           type: integer
           format: int32

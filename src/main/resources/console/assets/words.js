@@ -86,7 +86,7 @@ export const GAP_REASONS = {
 };
 
 export const DISK = {
-  plausible: {text: 'no problems found', tone: 'good'},
+  plausible: {text: 'fsync looks plausible', tone: 'good'},
   doubtful: {text: 'doubtful', tone: 'warn'},
   volatile: {text: 'volatile', tone: 'bad'},
 };

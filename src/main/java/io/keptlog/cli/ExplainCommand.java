@@ -35,13 +35,16 @@ final class ExplainCommand extends ServerCommand {
         System.out.println(topic + ": durability " + reply.path("durability").asString()
                 + ", consumer_offset_durability "
                 + reply.path("consumer_offset_durability").asString() + "\n");
+        for (JsonNode problem : reply.path("problems")) {
+            System.out.println("PROBLEM: " + problem.asString() + "\n");
+        }
         System.out.println(FAILURES.text(reply.path("failures"), ExplainCommand::failure) + "\n");
         System.out.println(PARTITIONS.text(reply.path("partitions"), ExplainCommand::partition));
         JsonNode device = reply.path("device");
         if (device.isObject()) {
             String verdict = device.path("verdict").asString();
             System.out.println("\nDisk check: "
-                    + (verdict.equals("plausible") ? "no problems found" : verdict + " " + device.path("doubts"))
+                    + (verdict.equals("plausible") ? "fsync looks plausible" : verdict + " " + device.path("doubts"))
                     + ". (Software can't prove that a disk honours fsync.)");
         }
     }

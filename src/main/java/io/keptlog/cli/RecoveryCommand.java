@@ -16,7 +16,7 @@ import tools.jackson.databind.JsonNode;
 
 @Command(
         name = "recovery",
-        description = "Lists and resolves reports of damage that was found at startup.",
+        description = "Lists and resolves reports of damage.",
         footer = ServerCommand.EXIT_CODES,
         synopsisSubcommandLabel = "(list | resolve)")
 final class RecoveryCommand {

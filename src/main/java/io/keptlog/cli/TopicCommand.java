@@ -189,7 +189,9 @@ final class TopicCommand {
                 Output.size(partition.path("size")));
     }
 
-    @Command(description = "Lists the consumers and groups of a topic, with their stored offsets and lag.")
+    @Command(
+            description =
+                    "Lists the consumers and groups of a topic, with their lag in each partition where they have stored an offset.")
     void consumers(@Mixin ServerOptions server, @Mixin OutputOption output, @Mixin TopicName topic) throws IOException {
         try (ServerClient client = server.connect()) {
             JsonNode found = client.get(topic.path() + "/consumers");

@@ -177,6 +177,7 @@ class DurabilityController {
             @Schema(description = "What a power failure could destroy right now, over all partitions.") AtRisk atRisk,
             int partitions,
             @Schema(description = "Partitions that are fenced, damaged or read-only.") int faults,
+            @Schema(description = "The first ten of them, each with its reason.") List<String> faultReasons,
             @Schema(description = "Recovery reports that nobody has resolved yet.") int openReports,
             @Schema(description = "Size of the data that recovery moved to quarantine; -1 when it is unknown.")
                     long quarantineBytes) {
@@ -185,7 +186,11 @@ class DurabilityController {
                     now.disk().map(DiskReply::of).orElse(null),
                     now.atRisk(),
                     now.partitions(),
-                    now.faults(),
+                    now.faults().size(),
+                    now.faults().stream()
+                            .limit(10)
+                            .map(fault -> fault.component() + ": " + fault.reason())
+                            .toList(),
                     now.openReports(),
                     now.quarantineBytes());
         }
@@ -197,6 +202,10 @@ class DurabilityController {
             @Schema(example = "replicated") String consumerOffsetDurability,
             List<Failure> failures,
             List<Partition> partitions,
+            @Schema(
+                            description =
+                                    "Damage and faults that are known already: those of the server that answers, and all open recovery reports.")
+                    List<String> problems,
             @Schema(description = "null when the server stores nothing on its own disk.") @Nullable Device device) {
         @Schema(name = "DiskVerdict")
         public record Device(
@@ -253,6 +262,7 @@ class DurabilityController {
                                     p.atRisk(),
                                     p.state()))
                             .toList(),
+                    explanation.problems(),
                     explanation.disk().map(Device::of).orElse(null));
         }
     }

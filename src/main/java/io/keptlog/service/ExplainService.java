@@ -37,6 +37,7 @@ public final class ExplainService {
     private final OpenLogs openLogs;
     private final Optional<Replication> replication;
     private final DiskProbeCache disk;
+    private final Problems problems;
     private final InstantSource clock;
 
     /** @param replication empty on a single node */
@@ -45,12 +46,20 @@ public final class ExplainService {
             OpenLogs openLogs,
             Optional<Replication> replication,
             DiskProbeCache disk,
+            Problems problems,
             InstantSource clock) {
         this.catalog = catalog;
         this.openLogs = openLogs;
         this.replication = replication;
         this.disk = disk;
+        this.problems = problems;
         this.clock = clock;
+    }
+
+    /** Finds the damage and the faults that are known already. */
+    public interface Problems {
+        /** One sentence for each. */
+        List<String> problemsOf(TopicEntry topic);
     }
 
     public enum Verdict {
@@ -83,6 +92,7 @@ public final class ExplainService {
             Durability consumerOffsetDurability,
             List<Failure> failures,
             List<PartitionState> partitions,
+            List<String> problems,
             Optional<DiskProbeResult> disk) {}
 
     public Explanation explain(Identifier stream, Identifier topic) {
@@ -118,7 +128,12 @@ public final class ExplainService {
                 ? clusterFailures(replication.get(), entry, all)
                 : singleNodeFailures(durability, unsynced, all, disk.last());
         return new Explanation(
-                durability, entry.options().consumerOffsetDurability(), failures, partitions, disk.last());
+                durability,
+                entry.options().consumerOffsetDurability(),
+                failures,
+                partitions,
+                problems.problemsOf(entry),
+                disk.last());
     }
 
     private AtRisk everything(PartitionLog log, LogStatus status) {

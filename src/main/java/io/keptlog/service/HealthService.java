@@ -4,6 +4,8 @@ package io.keptlog.service;
 import io.keptlog.domain.DiskProbeResult;
 import io.keptlog.domain.Durability.AtRisk;
 import io.keptlog.domain.Fault;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.PartitionLog.LogStatus;
@@ -11,12 +13,13 @@ import io.keptlog.storage.PartitionLogs;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Collectors;
 
 /**
  * The state of the whole server: the faults of all stores, which stay until somebody acts, and what a power failure could destroy.
  * Thread-safe.
  */
-public final class HealthService {
+public final class HealthService implements ExplainService.Problems {
     private final Catalog catalog;
     private final PartitionLogs logs;
     private final OffsetStore offsets;
@@ -39,6 +42,23 @@ public final class HealthService {
         return faults;
     }
 
+    @Override
+    public List<String> problemsOf(TopicEntry topic) {
+        var faults = logs.faults().stream().collect(Collectors.groupingBy(Fault::component));
+        var reports = recovery.openReports().stream()
+                .collect(Collectors.groupingBy(kept -> kept.report().incarnation()));
+        var problems = new ArrayList<String>();
+        for (PartitionSpec spec : topic.specs()) {
+            String partition = "Partition " + spec.ref().partitionId();
+            faults.getOrDefault("partition " + spec.ref(), List.of())
+                    .forEach(fault -> problems.add(partition + ": " + fault.reason()));
+            reports.getOrDefault(spec.incarnation(), List.of())
+                    .forEach(kept -> problems.add(partition + ", recovery report " + kept.id() + ": "
+                            + kept.report().detail()));
+        }
+        return problems;
+    }
+
     /** Whether at least one partition accepts writes; true for a server that has no partitions yet. */
     public boolean isWritable() {
         var open = logs.all();
@@ -56,7 +76,7 @@ public final class HealthService {
             Optional<DiskProbeResult> disk,
             AtRisk atRisk,
             int partitions,
-            int faults,
+            List<Fault> faults,
             int openReports,
             long quarantineBytes) {}
 
@@ -66,7 +86,7 @@ public final class HealthService {
                 disk.fresh(),
                 logs.atRisk(),
                 logs.all().size(),
-                logs.faults().size(),
+                logs.faults(),
                 recovery.openReports().size(),
                 recovery.quarantineBytes());
     }

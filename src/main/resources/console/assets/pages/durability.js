@@ -30,7 +30,7 @@ async function watch(live, frame, signal, again) {
 async function show(live, frame, signal, again) {
   try {
     const [explained, topic] = await Promise.all([get(`${frame.at}/durability`, {signal}), get(frame.at, {signal})]);
-    const content = h('div', {}, explain(explained, frame.inCluster), partitions(frame, topic, explained, again));
+    const content = h('div', {}, problems(explained.problems), explain(explained, frame.inCluster), partitions(frame, topic, explained, again));
     if (!signal.aborted && content.textContent !== live.textContent) {
       refill(live, content);
     }
@@ -39,6 +39,10 @@ async function show(live, frame, signal, again) {
       fill(live, errorBox(e));
     }
   }
+}
+
+function problems(found = []) {
+  return found.length > 0 && card('Problems', found.map((problem) => h('p', {class: 'reason'}, problem)));
 }
 
 function explain(explained, inCluster) {

@@ -109,9 +109,9 @@ async function showState(place, signal) {
       refill(place, h('div', {class: 'columns'}, contents(stats), disk(durability), machine(stats)));
     }
   } catch (e) {
-    // The plots above already say that the permission is missing.
-    if (!signal.aborted && e.status !== 403) {
-      fill(place, errorBox(e));
+    // The plots above already say that the permission is missing, or that the server is away.
+    if (!signal.aborted) {
+      fill(place, e.status !== 403 && e.status !== 0 && errorBox(e));
     }
   }
 }
@@ -145,6 +145,7 @@ function disk(durability) {
       found && found.free_bytes >= 0 && ['Free space', format.bytes(found.free_bytes)],
       Number(durability.quarantine_bytes) > 0 && ['Quarantine', format.bytes(durability.quarantine_bytes)],
     ]),
+    durability.fault_reasons?.map((reason) => h('p', {class: 'reason'}, reason)),
     found?.doubts.map((doubt) => h('p', {class: 'hint'}, doubt.reason)),
   );
 }

@@ -332,6 +332,11 @@ class FaultsOverHttpTest {
         PartitionFiles.flipBit(log, at);
         Reply error = refused(root.get(topic + "/messages?value=1"), ErrorCode.PARTITION_DAMAGED, false);
         assertThat(error.text("/reason")).contains("1");
+        assertThat(root.get(topic + "/durability").text("/problems/0"))
+                .startsWith("Partition 0: messages from offset 1 to 2 (exclusive) cannot be read");
+        assertThat(root.get(root.newTopic(1) + "/durability").json().path("problems"))
+                .isEmpty();
+        assertThat(root.get("/durability").text("/fault_reasons/0")).contains("cannot be read");
     }
 
     @Test

@@ -37,6 +37,7 @@ class ExplainInAClusterTest {
                         server.openLogs,
                         Optional.of(replication),
                         new DiskProbeCache(Optional.empty(), server.clock),
+                        anyTopic -> List.of(),
                         server.clock)
                 .explain(ServiceFixture.id(0), ServiceFixture.id(0));
         var verdicts = new LinkedHashMap<String, Verdict>();

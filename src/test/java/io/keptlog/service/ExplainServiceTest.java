@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.service.ExplainService.Failure;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -24,6 +25,7 @@ class ExplainServiceTest {
                         server.openLogs,
                         Optional.empty(),
                         new DiskProbeCache(Optional.empty(), server.clock),
+                        anyTopic -> List.of(),
                         server.clock)
                 .explain(ServiceFixture.id(0), ServiceFixture.id(0))
                 .failures()

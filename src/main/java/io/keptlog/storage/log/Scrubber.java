@@ -141,7 +141,7 @@ public final class Scrubber implements AutoCloseable {
                     hole.toOffset() >= 0 ? hole.toOffset() : summary.endOffset(),
                     hole.position(),
                     "Bytes " + hole.position() + " to " + hole.endPosition() + " are not what was written ("
-                            + hole.stop() + ").");
+                            + hole.stop().description() + ").");
         } else if (!found.end().equals(summary.end())) {
             long end = found.end().endOffset();
             damaged(

@@ -175,7 +175,8 @@ public final class TailCheck {
                     Math.max(nextBase, evidenceEnd()),
                     scanned.position(),
                     "The segment at offset " + segment.baseOffset() + " can be read up to offset " + end.endOffset()
-                            + " (" + scanned.stop() + "), but the next segment begins at " + nextBase + ".");
+                            + " (" + scanned.stop().description() + "), but the next segment begins at " + nextBase
+                            + ".");
         }
         noteRebuilt(readable.getLast());
     }

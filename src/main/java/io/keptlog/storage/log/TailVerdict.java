@@ -155,7 +155,8 @@ final class TailVerdict {
         if (scanned.stop() == Stop.OFFSET_GAP || scanned.stop() == Stop.EPOCH_WENT_BACK) {
             throw damage(
                     Found.INTERIOR_DAMAGE,
-                    "An intact frame does not follow the one before it: " + scanned.stop() + ".");
+                    "An intact frame does not follow the one before it: "
+                            + scanned.stop().description() + ".");
         }
         if (BadFrame.isDamaged(bytes, scanned.position(), scanned.stop(), scanned.end(), spec.incarnation())) {
             throw damage(

@@ -148,7 +148,9 @@ final class PartitionVerifier {
         if (torn && data.inUse()) {
             return; // The server is writing it.
         }
-        String what = torn ? "a write cut off by a crash; the next start removes it" : "damage (" + hole.stop() + ")";
+        String what = torn
+                ? "a write cut off by a crash; the next start removes it"
+                : "damaged (" + hole.stop().description() + ")";
         String beyond = hole.toOffset() >= 0 ? " The log is intact again from offset " + hole.toOffset() + " on." : "";
         verifier.add(
                 torn ? Severity.CRASH : Severity.DAMAGE,

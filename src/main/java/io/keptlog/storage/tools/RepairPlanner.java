@@ -119,7 +119,7 @@ public final class RepairPlanner {
             return; // These offsets are kept already.
         }
         if (from > end) {
-            note("The messages from offset " + end + " to " + from + " are missing.");
+            note("The messages from offset " + end + " to " + from + " (exclusive) are missing.");
             cut |= mode == Mode.CUT;
         }
         if (cut) {
