@@ -61,7 +61,15 @@ class DurabilityControllerTest {
     void theServersDurabilityDescribesItsDisk() {
         Reply now = root.get("/durability")
                 .expect(200)
-                .hasMembers("", "disk", "at_risk", "partitions", "faults", "open_reports", "quarantine_bytes");
+                .hasMembers(
+                        "",
+                        "disk",
+                        "at_risk",
+                        "partitions",
+                        "faults",
+                        "fault_reasons",
+                        "open_reports",
+                        "quarantine_bytes");
         String verdict = now.text("/disk/verdict");
         assertThat(verdict).isIn("plausible", "doubtful", "volatile");
         assertThat(now.text("/disk/file_system")).isNotBlank();
