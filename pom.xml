@@ -521,8 +521,6 @@
           <!-- Tests are too short for the second compiler to pay off, and many of them mostly wait. -->
           <argLine>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=256m @{argLine} ${keptlog.jvm} ${keptlog.test.jvm}</argLine>
           <forkCount>2</forkCount>
-          <!-- The cluster's tests, which wait most, come early. -->
-          <runOrder>alphabetical</runOrder>
           <groups>${included.tags}</groups>
           <excludedGroups>${excluded.tags}</excludedGroups>
           <trimStackTrace>false</trimStackTrace>
