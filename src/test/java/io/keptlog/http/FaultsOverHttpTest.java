@@ -408,6 +408,7 @@ class FaultsOverHttpTest {
 
     @Test
     @Order(99)
+    @Tag("long") // Needs all tests of this class.
     void everyErrorOfTheListWasCaused() {
         assertThat(SEEN).isEqualTo(CAUSED);
     }
