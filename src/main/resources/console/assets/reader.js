@@ -85,11 +85,21 @@ export class MessageReader {
 
   /** Reads the next chunk that has messages. The next message is the last of `ready`. */
   async #fill(lane, chunk, signal) {
+    let most = chunk;
     while (lane.ready.length === 0 && lane.from < lane.to) {
-      const size = lane.to - lane.from < chunk ? lane.to - lane.from : chunk;
+      const size = min(lane.to - lane.from, most);
       const start = this.#backwards ? lane.to - size : lane.from;
-      const {messages, end} = await this.#read(lane.id, start, start + size, signal);
-      lane.ready = messages;
+      let end;
+      try {
+        ({messages: lane.ready, end} = await this.#read(lane.id, start, start + size, signal));
+      } catch (error) {
+        if (!this.#backwards || size === 1n || error.code !== 'partition_damaged') {
+          throw error;
+        }
+        // The newer messages of this chunk may be readable.
+        most = size / 2n;
+        continue;
+      }
       this.looked += end - start - BigInt(lane.ready.length);
       if (this.#backwards) {
         lane.to = start;

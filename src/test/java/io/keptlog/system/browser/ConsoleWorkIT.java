@@ -183,6 +183,22 @@ class ConsoleWorkIT extends ConsoleFixture {
     }
 
     @Test
+    void newestFirstTheMessagesAfterDamageAreShownWithTheError() {
+        String topic = topicWith("damaged-early", 7);
+        logIn();
+        browser.run(
+                """
+                const real = window.fetch;
+                window.fetch = async (url, options) => ['0', '1'].includes(url.searchParams.get('value'))
+                  ? Response.json({code: 'partition_damaged', reason: 'Damaged.'}, {status: 500})
+                  : real(url, options);
+                """);
+        browser.page(topic);
+        browser.awaitText(".error", "Damaged.");
+        assertThat(browser.all("tr.message")).hasSize(5);
+    }
+
+    @Test
     void aLongGapIsReportedOnce() {
         logIn();
         browser.page("/tokens");
