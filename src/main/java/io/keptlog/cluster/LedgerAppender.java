@@ -18,9 +18,12 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.UnpooledByteBufAllocator;
 import io.netty.buffer.UnpooledHeapByteBuf;
 import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -45,10 +48,16 @@ import org.jspecify.annotations.Nullable;
  * Appends to a partition's managed ledger. Assigns offsets under its lock and submits the frames in that order; the answers come in the same order, on
  * the managed ledger's thread, and move the confirmed end.
  *
+ * <p>Bookies and their client work about as long for a small entry as for one of 64 KiB. So small batches that arrive while several frames are in flight
+ * share one frame, which is submitted with the next answer (docs/adr/0115).
+ *
  * <p>After a failed answer, the outcome of everything in flight is unknown. No new frame is submitted until all answers have come; then the next offset is
  * the end of the last confirmed frame again. A crash of this process leaves what the ack quorum has, and the next opening finds it.
  */
 final class LedgerAppender implements AddEntryCallback {
+    /** With fewer frames in flight, no batch waits for others. */
+    static final int BUSY_FRAMES = 4;
+
     private final ManagedLedgerImpl ledger;
     private final AddInterceptor interceptor;
     private final LedgerReader reader;
@@ -69,6 +78,10 @@ final class LedgerAppender implements AddEntryCallback {
     private ProducerStates submittedProducers;
     private int inFlight;
     private int failures;
+
+    /** Exists only while a frame is in flight, whose answer submits or refuses it. */
+    private @Nullable SharedFrame shared;
+
     private volatile State state = State.OPEN;
     private long drainingSinceNanos;
     private String stallReason = "";
@@ -115,23 +128,23 @@ final class LedgerAppender implements AddEntryCallback {
         this.submittedProducers = new ProducerStates(producers.list());
     }
 
-    /**
-     * @param entry must not be changed afterwards
-     * @return a buffer whose release gives the memory back
-     */
-    private ByteBuf counted(byte[] entry) {
-        if (!pendingBytes.tryTake(entry.length)) {
+    private void reserve(int bytes) {
+        if (!pendingBytes.tryTake(bytes)) {
             throw KeptlogException.retryable(
                     ErrorCode.SERVER_BUSY,
                     "The bookies are too slow: too many bytes are waiting to be written, " + pendingBytes.bytes()
                             + " of them for this partition.",
                     1);
         }
+    }
+
+    /** A buffer whose last release gives the reserved memory back. */
+    private ByteBuf counted(byte[] entry, int reservedBytes) {
         return new UnpooledHeapByteBuf(UnpooledByteBufAllocator.DEFAULT, entry, entry.length) {
             @Override
             protected void deallocate() {
                 super.deallocate();
-                pendingBytes.giveBack(entry.length);
+                pendingBytes.giveBack(reservedBytes);
             }
         };
     }
@@ -190,7 +203,7 @@ final class LedgerAppender implements AddEntryCallback {
      * Appends a batch and waits for the ack quorum.
      *
      * @param log the log that the result can be awaited on
-     * @param stored is called with a new frame before this returns
+     * @param stored is called with a new frame that begins with this batch, before this returns
      * @throws KeptlogException PRODUCE_TIMEOUT: the batch may be stored; any other: it is not
      */
     Appended append(MessageBatch batch, Deadline deadline, SyncTarget log, Consumer<StoredFrame> stored) {
@@ -199,9 +212,12 @@ final class LedgerAppender implements AddEntryCallback {
             Submission submission = submit(wanted, deadline);
             ProducerVerdict old = submission.old();
             if (old == null) {
-                StoredFrame frame = Objects.requireNonNull(submission.append()).await(deadline);
-                stored.accept(frame);
-                return new Appended(frame.baseOffset(), frame.endOffset(), epoch, false, log);
+                StoredFrame frame = await(Objects.requireNonNull(submission.answer()), deadline);
+                if (submission.messagesBefore() == 0) {
+                    stored.accept(frame);
+                }
+                long baseOffset = frame.baseOffset() + submission.messagesBefore();
+                return new Appended(baseOffset, baseOffset + wanted.count(), epoch, false, log);
             }
             if (old.isDuplicate()) {
                 return new Appended(old.baseOffset(), old.endOffset(), old.epoch(), true, log);
@@ -210,10 +226,29 @@ final class LedgerAppender implements AddEntryCallback {
         }
     }
 
-    /** Either an append on its way, or a verdict that some or all of the messages are stored already. */
-    private record Submission(@Nullable PendingAppend append, @Nullable ProducerVerdict old) {}
+    private static StoredFrame await(CompletableFuture<StoredFrame> answer, Deadline deadline) {
+        try {
+            return deadline.get(answer);
+        } catch (TimeoutException e) {
+            throw unknown("the ack quorum has not answered in time");
+        } catch (ExecutionException e) {
+            if (e.getCause() instanceof KeptlogException refused) {
+                throw refused;
+            }
+            throw new IllegalStateException(e.getCause());
+        }
+    }
 
-    private Submission submit(MessageBatch batch, Deadline deadline) {
+    /**
+     * Either a frame on its way, or a verdict that some or all of the messages are stored already.
+     *
+     * @param messagesBefore those of other batches in the same frame
+     */
+    private record Submission(
+            @Nullable CompletableFuture<StoredFrame> answer, int messagesBefore, @Nullable ProducerVerdict old) {}
+
+    /** Copies a batch into an array that is exactly its frame, with the header still empty. */
+    private static MessageBatch framed(MessageBatch batch) {
         int length = FrameHeader.frameLength(batch.bodyLength());
         if (length > StoredFrame.FRAME_MAX_BYTES) {
             throw new KeptlogException(
@@ -223,33 +258,87 @@ final class LedgerAppender implements AddEntryCallback {
         }
         var frame = new byte[length];
         System.arraycopy(batch.bytes(), batch.bodyOffset(), frame, FrameHeader.HEADER_BYTES, batch.bodyLength());
-        ByteBuf buffer = counted(frame);
+        return new MessageBatch(
+                frame,
+                FrameHeader.HEADER_BYTES,
+                batch.bodyLength(),
+                batch.count(),
+                batch.bodyCrc(),
+                batch.producer(),
+                batch.expectedOffset());
+    }
+
+    private Submission submit(MessageBatch batch, Deadline deadline) {
+        MessageBatch framed = framed(batch);
+        int length = framed.bytes().length;
+        reserve(length);
+        boolean accepted = false;
         lock.lock();
         try {
             while (true) {
                 awaitOpen(deadline);
-                long nowMicros = ChronoUnit.MICROS.between(Instant.EPOCH, clock.instant());
-                long time = Math.max(nowMicros, submitted.lastAppendTimeMicros());
+                if (inFlight >= BUSY_FRAMES && SharedFrame.accepts(batch)) {
+                    accepted = true;
+                    return sharedWithRoomFor(length).add(framed);
+                }
+                // Batches are stored in the order in which they came.
+                sendShared();
+                long time = appendTimeMicros();
                 if (batch.producer() != null) {
                     ProducerVerdict verdict = submittedProducers.decide(batch.producer(), batch.count(), time);
                     if (!verdict.isNew()) {
                         requireConfirmed(verdict, deadline);
-                        return new Submission(null, verdict);
+                        return new Submission(null, 0, verdict);
                     }
                 }
                 if (batch.mayBeStoredAt(submitted.endOffset())) {
-                    return new Submission(submit(batch, time, MemorySegment.ofArray(frame), buffer), null);
+                    var answer = new CompletableFuture<StoredFrame>();
+                    accepted = true;
+                    send(framed, time, length, answer);
+                    return new Submission(answer, 0, null);
                 }
                 awaitTaken(batch, deadline);
             }
         } finally {
             lock.unlock();
-            // The managed ledger has its own reference.
-            buffer.release();
+            if (!accepted) {
+                pendingBytes.giveBack(length);
+            }
         }
     }
 
-    private PendingAppend submit(MessageBatch batch, long time, MemorySegment bytes, ByteBuf buffer) {
+    private long appendTimeMicros() {
+        return Math.max(ChronoUnit.MICROS.between(Instant.EPOCH, clock.instant()), submitted.lastAppendTimeMicros());
+    }
+
+    private SharedFrame sharedWithRoomFor(int bytes) {
+        SharedFrame frame = shared;
+        if (frame == null || !frame.hasRoomFor(bytes)) {
+            sendShared();
+            frame = new SharedFrame();
+            shared = frame;
+        }
+        return frame;
+    }
+
+    /** Submits the shared frame if there is one, or tells its writers that nothing was stored. */
+    private void sendShared() {
+        SharedFrame frame = shared;
+        if (frame == null) {
+            return;
+        }
+        shared = null;
+        if (state == State.OPEN) {
+            send(frame.framed(), appendTimeMicros(), frame.reservedBytes, frame.answer);
+        } else {
+            pendingBytes.giveBack(frame.reservedBytes);
+            frame.answer.completeExceptionally(refusal());
+        }
+    }
+
+    /** @param batch its array is the frame, and must not be changed afterwards */
+    private void send(MessageBatch batch, long time, int reservedBytes, CompletableFuture<StoredFrame> answer) {
+        MemorySegment bytes = MemorySegment.ofArray(batch.bytes());
         var header = new FrameHeader(
                 batch.bodyLength(),
                 batch.bodyCrc(),
@@ -263,12 +352,17 @@ final class LedgerAppender implements AddEntryCallback {
                 batch.producer(),
                 false);
         int crc = header.write(bytes, 0, header.baseOffset());
-        var append = new PendingAppend(bytes, header, submitted.after(header, crc), interceptor.generation());
+        var append = new PendingAppend(bytes, header, submitted.after(header, crc), interceptor.generation(), answer);
         submitted = append.after;
         inFlight++;
         submittedProducers.applied(header);
-        ledger.asyncAddEntry(buffer, batch.count(), this, append);
-        return append;
+        ByteBuf buffer = counted(batch.bytes(), reservedBytes);
+        try {
+            ledger.asyncAddEntry(buffer, batch.count(), this, append);
+        } finally {
+            // The managed ledger has its own reference.
+            buffer.release();
+        }
     }
 
     /**
@@ -276,18 +370,22 @@ final class LedgerAppender implements AddEntryCallback {
      */
     private void awaitOpen(Deadline deadline) {
         boolean decided = deadline.await(changed, () -> state != State.DRAINING);
-        switch (state) {
-            case OPEN -> {}
-            case FENCED -> throw ClusterErrors.notPrimary();
-            case CLOSED -> throw ClusterErrors.notPrimary("The partition is closed on this broker.");
-            case STALLED -> throw ClusterErrors.unavailable(stallReason);
-            case DRAINING -> throw KeptlogException.retryable(
-                    ErrorCode.TRANSIENT_NOT_ACCEPTED, "The partition is recovering from a failed write.", 1);
+        if (!decided || state != State.OPEN || deadline.passed()) {
+            throw refusal();
         }
-        if (!decided || deadline.passed()) {
-            throw KeptlogException.retryable(
+    }
+
+    /** Why a batch was not submitted. */
+    private KeptlogException refusal() {
+        return switch (state) {
+            case OPEN -> KeptlogException.retryable(
                     ErrorCode.TRANSIENT_NOT_ACCEPTED, "The write could not start in time; nothing was stored.", 1);
-        }
+            case FENCED -> ClusterErrors.notPrimary();
+            case CLOSED -> ClusterErrors.notPrimary("The partition is closed on this broker.");
+            case STALLED -> ClusterErrors.unavailable(stallReason);
+            case DRAINING -> KeptlogException.retryable(
+                    ErrorCode.TRANSIENT_NOT_ACCEPTED, "The partition is recovering from a failed write.", 1);
+        };
     }
 
     /**
@@ -380,6 +478,7 @@ final class LedgerAppender implements AddEntryCallback {
 
     private void answered() {
         inFlight--;
+        sendShared();
         if (state == State.DRAINING && inFlight == 0) {
             submitted = confirmed;
             submittedProducers = new ProducerStates(confirmedProducers.list());
@@ -463,6 +562,7 @@ final class LedgerAppender implements AddEntryCallback {
     void close() {
         lock.lock();
         try {
+            sendShared();
             state = State.CLOSED;
             changed.signalAll();
             watch.tell();
@@ -482,28 +582,61 @@ final class LedgerAppender implements AddEntryCallback {
         final FrameHeader header;
         final FrameChain after;
         final int generation;
-        final CompletableFuture<StoredFrame> answer = new CompletableFuture<>();
+        final CompletableFuture<StoredFrame> answer;
         /** Whether a bookie may have seen it. */
         volatile boolean sent;
 
-        PendingAppend(MemorySegment bytes, FrameHeader header, FrameChain after, int generation) {
+        PendingAppend(
+                MemorySegment bytes,
+                FrameHeader header,
+                FrameChain after,
+                int generation,
+                CompletableFuture<StoredFrame> answer) {
             this.bytes = bytes;
             this.header = header;
             this.after = after;
             this.generation = generation;
+            this.answer = answer;
+        }
+    }
+
+    /** Small batches that become one frame. A record does not contain its offset, so they are simply put one after the other. */
+    private static final class SharedFrame {
+        private static final int BATCH_MAX_BYTES = 16 << 10;
+        private static final int MAX_BYTES = 64 << 10;
+
+        final CompletableFuture<StoredFrame> answer = new CompletableFuture<>();
+        final List<MessageBatch> batches = new ArrayList<>();
+        int count;
+        int reservedBytes;
+
+        /** A frame's header has room for one producer, and an expected offset must be decided at once. */
+        static boolean accepts(MessageBatch batch) {
+            return batch.producer() == null
+                    && batch.expectedOffset() == MessageBatch.ANY_OFFSET
+                    && batch.bodyLength() <= BATCH_MAX_BYTES;
         }
 
-        StoredFrame await(Deadline deadline) {
-            try {
-                return deadline.get(answer);
-            } catch (TimeoutException e) {
-                throw unknown("the ack quorum has not answered in time");
-            } catch (ExecutionException e) {
-                if (e.getCause() instanceof KeptlogException refused) {
-                    throw refused;
-                }
-                throw new IllegalStateException(e.getCause());
-            }
+        boolean hasRoomFor(int bytes) {
+            return reservedBytes + bytes <= MAX_BYTES;
+        }
+
+        Submission add(MessageBatch framed) {
+            var submission = new Submission(answer, count, null);
+            batches.add(framed);
+            count += framed.count();
+            reservedBytes += framed.bytes().length;
+            return submission;
+        }
+
+        MessageBatch framed() {
+            int bodyLength = batches.stream().mapToInt(MessageBatch::bodyLength).sum();
+            ByteBuffer frame =
+                    ByteBuffer.allocate(FrameHeader.frameLength(bodyLength)).position(FrameHeader.HEADER_BYTES);
+            batches.forEach(batch -> frame.put(batch.bytes(), batch.bodyOffset(), batch.bodyLength()));
+            int crc = FrameHeader.bodyCrc(MemorySegment.ofArray(frame.array()), 0, bodyLength);
+            return new MessageBatch(
+                    frame.array(), FrameHeader.HEADER_BYTES, bodyLength, count, crc, null, MessageBatch.ANY_OFFSET);
         }
     }
 

@@ -8,7 +8,7 @@ import io.keptlog.storage.frame.FrameHeader;
 import java.lang.foreign.MemorySegment;
 
 /**
- * One batch as an entry of a ledger. The header's checksum covers the base offset instead of a place, because the managed ledger may add the same entry
+ * One frame as an entry of a ledger. The header's checksum covers the base offset instead of a place, because the managed ledger may add the same entry
  * again to its next ledger.
  */
 record StoredFrame(MemorySegment bytes, FrameHeader header, Place place) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster;
 
+import static io.keptlog.storage.TestBatches.batch;
 import static io.keptlog.storage.TestLogs.refused;
 import static io.keptlog.storage.TestLogs.soon;
 import static io.keptlog.storage.TestLogs.until;
@@ -13,15 +14,17 @@ import static org.mockito.Mockito.when;
 
 import io.keptlog.cluster.LedgerAppender.AddInterceptor;
 import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.SyncTarget;
-import io.keptlog.storage.TestBatches;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.ProducerStates;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -33,42 +36,62 @@ import org.apache.bookkeeper.mledger.impl.ManagedLedgerImpl;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Two writers expect the same offset while the bookies have not yet answered the first one. */
+/** Writers that come while the bookies have not answered earlier ones. The test answers in their place. */
 class LedgerAppenderTest {
     private final ManagedLedgerImpl ledger = mock();
     private final BlockingQueue<Object> unanswered = new LinkedBlockingQueue<>();
+    private final SharedBytes memory = new SharedBytes(1 << 20);
+    private final List<StoredFrame> sent = new CopyOnWriteArrayList<>();
     private final LedgerAppender appender = new LedgerAppender(
             ledger,
             new AddInterceptor(new ManagedLedgerConfig()),
             mock(LedgerReader.class),
-            new SharedBytes(1 << 20),
+            memory,
             InstantSource.system(),
             5,
             1,
             FrameChain.beginning(5),
             new ProducerStates(List.of()));
 
-    private FutureTask<Appended> first;
-    private FutureTask<Appended> second;
-    private Object write;
-
     @BeforeEach
-    void twoWriters() throws Exception {
+    void recordEntries() {
         when(ledger.getState()).thenReturn(ManagedLedgerImpl.State.LedgerOpened);
-        doAnswer(call -> unanswered.add(call.getArgument(3)))
+        doAnswer(call -> {
+                    sent.add(StoredFrame.parse(ByteBufUtil.getBytes(call.getArgument(0)), StoredFrame.Place.NONE, 5));
+                    return unanswered.add(call.getArgument(3));
+                })
                 .when(ledger)
                 .asyncAddEntry(any(ByteBuf.class), anyInt(), any(), any());
-        first = new FutureTask<>(this::appendAtZero);
-        Thread.ofPlatform().start(first);
-        write = unanswered.poll(20, TimeUnit.SECONDS);
-        second = new FutureTask<>(this::appendAtZero);
-        Thread waiting = Thread.ofPlatform().start(second);
-        until("the second writer waits", () -> waiting.getState() == Thread.State.TIMED_WAITING || second.isDone());
-        assertThat(second.isDone()).isFalse();
     }
 
-    private Appended appendAtZero() {
-        return appender.append(TestBatches.batch(1, 10).at(0), soon(), mock(SyncTarget.class), frame -> {});
+    private FutureTask<Appended> waiting(MessageBatch batch) {
+        var append = new FutureTask<>(() -> appender.append(batch, soon(), mock(SyncTarget.class), frame -> {}));
+        Thread writer = Thread.ofVirtual().start(append);
+        until("the writer waits", () -> writer.getState() == Thread.State.TIMED_WAITING || append.isDone());
+        assertThat(append.isDone()).isFalse();
+        return append;
+    }
+
+    private void makeBusy() {
+        for (int i = 0; i < LedgerAppender.BUSY_FRAMES; i++) {
+            var unused = waiting(batch(1, 10));
+        }
+    }
+
+    private void confirmAll() {
+        while (!unanswered.isEmpty()) {
+            appender.addComplete(PositionFactory.create(1, 0), null, unanswered.remove());
+        }
+    }
+
+    private void failOne() {
+        appender.addFailed(new ManagedLedgerException("no bookies"), unanswered.remove());
+    }
+
+    private static void assertStored(long baseOffset, long endOffset, FutureTask<Appended> append) throws Exception {
+        assertThat(append.get(20, TimeUnit.SECONDS))
+                .extracting(Appended::baseOffset, Appended::endOffset)
+                .containsExactly(baseOffset, endOffset);
     }
 
     private static void assertRefused(ErrorCode code, FutureTask<Appended> append) {
@@ -82,22 +105,101 @@ class LedgerAppenderTest {
     }
 
     @Test
-    void theSecondIsRefusedWhenTheFirstIsConfirmed() throws Exception {
-        appender.addComplete(PositionFactory.create(1, 0), null, write);
-        assertThat(first.get(20, TimeUnit.SECONDS).baseOffset()).isZero();
+    void ofTwoThatExpectTheSameOffsetTheSecondIsRefusedWhenTheFirstIsConfirmed() throws Exception {
+        var first = waiting(batch(1, 10).at(0));
+        var second = waiting(batch(1, 10).at(0));
+
+        confirmAll();
+
+        assertStored(0, 1, first);
         assertRefused(ErrorCode.OFFSET_MISMATCH, second);
+        assertThat(memory.bytes()).isZero();
     }
 
     @Test
     void theSecondIsNotToldThatTheOffsetIsTakenWhenTheFirstFails() throws Exception {
-        appender.addFailed(new ManagedLedgerException("no bookies"), write);
+        var first = waiting(batch(1, 10).at(0));
+        var second = waiting(batch(1, 10).at(0));
+
+        failOne();
+
         assertRefused(ErrorCode.QUORUM_UNAVAILABLE, first);
         assertRefused(ErrorCode.QUORUM_UNAVAILABLE, second);
         appender.resume(null);
-        var third = new FutureTask<>(this::appendAtZero);
-        Thread.ofPlatform().start(third);
-        until("the offset is free again", () -> !unanswered.isEmpty());
-        appender.addComplete(PositionFactory.create(2, 0), null, unanswered.remove());
-        assertThat(third.get(20, TimeUnit.SECONDS).baseOffset()).isZero();
+        var third = waiting(batch(1, 10).at(0));
+        confirmAll();
+        assertStored(0, 1, third);
+    }
+
+    @Test
+    void smallBatchesShareAnEntryAndKeepTheirOwnOffsets() throws Exception {
+        makeBusy();
+        var two = waiting(batch(2, 11));
+        var three = waiting(batch(3, 13));
+
+        confirmAll();
+
+        assertStored(4, 6, two);
+        assertStored(6, 9, three);
+        assertThat(sent).extracting(StoredFrame::endOffset).containsExactly(1L, 2L, 3L, 4L, 9L);
+        assertThat(memory.bytes()).isZero();
+    }
+
+    @Test
+    void aBatchWithAProducerOrAnExpectedOffsetGetsItsOwnEntryAndOvertakesNobody() throws Exception {
+        makeBusy();
+        var plain = waiting(batch(1, 10));
+        var stamped = waiting(batch(1, 10).by(new MessageBatch.ProducerStamp(7, 0, 0)));
+        var later = waiting(batch(1, 10));
+        var expecting = waiting(batch(1, 10).at(7));
+
+        confirmAll();
+
+        assertStored(4, 5, plain);
+        assertStored(5, 6, stamped);
+        assertStored(6, 7, later);
+        assertStored(7, 8, expecting);
+        assertThat(sent).hasSize(8);
+    }
+
+    @Test
+    void aFullEntryIsSentWithoutWaitingForAnAnswer() {
+        makeBusy();
+        for (int i = 0; i < 5; i++) {
+            var unused = waiting(batch(1, 15_000));
+        }
+
+        assertThat(sent.getLast().header().count()).isEqualTo(4);
+        confirmAll();
+    }
+
+    @Test
+    void batchesThatWaitBehindAFailedWriteAreRefusedAndNeverSent() throws Exception {
+        makeBusy();
+        var behind = waiting(batch(2, 10));
+
+        while (!unanswered.isEmpty()) {
+            failOne();
+        }
+
+        assertRefused(ErrorCode.TRANSIENT_NOT_ACCEPTED, behind);
+        assertThat(memory.bytes()).isZero();
+        appender.resume(null);
+        var next = waiting(batch(1, 10));
+        confirmAll();
+        assertStored(0, 1, next);
+        assertThat(sent).hasSize(5);
+    }
+
+    @Test
+    void batchesThatWaitWhenThePartitionIsHandedOverAreStored() throws Exception {
+        makeBusy();
+        var last = waiting(batch(1, 10));
+
+        appender.close();
+        confirmAll();
+
+        assertStored(4, 5, last);
+        assertThat(appender.awaitIdle(soon())).isTrue();
     }
 }

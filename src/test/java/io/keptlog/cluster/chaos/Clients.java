@@ -26,6 +26,9 @@ final class Clients implements AutoCloseable {
     private static final String CONSUMER = "chaos";
     private static final int PAUSE_MAX_MILLIS = 50;
 
+    /** So many write to the first partition that their batches share entries whenever the bookies are slow. */
+    private static final int CROWD = 8;
+
     private final List<Client> brokers;
     private final History known;
     private final HistoryFile file;
@@ -50,7 +53,9 @@ final class Clients implements AutoCloseable {
         outages.begin();
         for (int slot = 0; slot < ChaosPlan.SLOTS; slot++) {
             int s = slot;
-            run("plain", s, new PlainProducer(s, new Random(seed * 31 + s))::step);
+            for (int producer = 0; producer < (s == 0 ? CROWD : 1); producer++) {
+                run("plain", s, new PlainProducer(s, producer, new Random(seed * 31 + s + 1_000L * producer))::step);
+            }
             run("idempotent", s, new IdempotentProducer(s, new Random(seed * 37 + s))::step);
             run("reader", s, new Reader(s, new Random(seed * 41 + s))::step);
             var offsets = new ConsumerHistory(known, "slot " + s);
@@ -122,16 +127,18 @@ final class Clients implements AutoCloseable {
     /** Sends each message once. */
     private final class PlainProducer {
         private final int slot;
+        private final int number;
         private final Random random;
         private long next;
 
-        PlainProducer(int slot, Random random) {
+        PlainProducer(int slot, int number, Random random) {
+            this.number = number;
             this.slot = slot;
             this.random = random;
         }
 
         void step() {
-            String name = Payloads.name('n', slot, 0, next++);
+            String name = Payloads.name('n', slot, number, next++);
             known.sent(name);
             Reply answer = counted(
                     "produce",
