@@ -33,6 +33,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -56,7 +57,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class LedgerAppender implements AddEntryCallback {
     /** With fewer frames in flight, no batch waits for others. */
-    static final int BUSY_FRAMES = 4;
+    static final int BUSY_FRAMES = 2;
 
     private final ManagedLedgerImpl ledger;
     private final AddInterceptor interceptor;
@@ -227,6 +228,9 @@ final class LedgerAppender implements AddEntryCallback {
     }
 
     private static StoredFrame await(CompletableFuture<StoredFrame> answer, Deadline deadline) {
+        Thread writer = Thread.currentThread();
+        var unused = answer.whenComplete((frame, failure) -> LockSupport.unpark(writer));
+        deadline.parkUntil(answer::isDone);
         try {
             return deadline.get(answer);
         } catch (TimeoutException e) {

@@ -2,7 +2,9 @@
 package io.keptlog.domain;
 
 import java.time.Duration;
+import java.util.Map;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
@@ -12,6 +14,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -40,6 +43,22 @@ public record Deadline(long atNanos) {
 
     public boolean passed() {
         return remainingNanos() == 0;
+    }
+
+    /** Parks until the test or the deadline passes. Whoever makes the test pass must unpark this thread. The cheapest wait for a virtual thread. */
+    public void parkUntil(BooleanSupplier test) {
+        boolean interrupted = false;
+        while (!test.getAsBoolean() && !passed()) {
+            if (remainingNanos() > Sleepers.NEAR_NANOS) {
+                Sleepers.park(this);
+            } else {
+                LockSupport.parkNanos(this, remainingNanos());
+            }
+            interrupted |= Thread.interrupted();
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
     }
 
     /** @return whether the latch reached zero in time */
@@ -78,6 +97,7 @@ public record Deadline(long atNanos) {
      * @throws ExecutionException with the operation's failure as its cause, without the wrappers that chained futures add
      */
     public <T> T get(Future<T> future) throws ExecutionException, TimeoutException {
+
         try {
             return Deadline.<T, ExecutionException, TimeoutException>uninterrupted(
                     () -> future.get(remainingNanos(), TimeUnit.NANOSECONDS));
@@ -130,6 +150,36 @@ public record Deadline(long atNanos) {
             if (interrupted) {
                 Thread.currentThread().interrupt();
             }
+        }
+    }
+
+    /**
+     * Threads that are parked without a timer until their deadline is near. To set and cancel a timer for a virtual thread, the JDK wakes another thread
+     * twice, and nearly all waits end long before their deadline.
+     */
+    private static final class Sleepers {
+        static final long NEAR_NANOS = 1_000_000_000;
+        private static final Map<Thread, Deadline> PARKED = new ConcurrentHashMap<>(1_024);
+
+        static {
+            new PeriodicTask("deadlines", Duration.ofNanos(NEAR_NANOS / 2), Sleepers::wakeNear).start(Duration.ZERO);
+        }
+
+        static void park(Deadline deadline) {
+            PARKED.put(Thread.currentThread(), deadline);
+            try {
+                LockSupport.park(deadline);
+            } finally {
+                PARKED.remove(Thread.currentThread());
+            }
+        }
+
+        private static void wakeNear() {
+            PARKED.forEach((thread, deadline) -> {
+                if (deadline.remainingNanos() <= NEAR_NANOS) {
+                    LockSupport.unpark(thread);
+                }
+            });
         }
     }
 }

@@ -176,6 +176,10 @@ public final class Limits {
     public static final int SOCKET_READ_BYTES = 16 << 10;
     /** Written to a socket at once. A poll of 1,000 × 256 B needs less than half of the system time that it needs with 8 KiB. */
     public static final int SOCKET_WRITE_BYTES = 32 << 10;
+    /** The same for the first connections, which makes long replies faster. */
+    public static final int SOCKET_WRITE_LARGE_BYTES = 128 << 10;
+    /** One in so many of the allowed connections can have the large buffer. Together they take 1 % of the heap. */
+    public static final int SOCKET_WRITE_LARGE_PART = 64;
     /**
      * The system buffers this much of a reply that the client has not read. By default it buffers 4 MB per connection, and hundreds of unread replies keep the server busy with
      * filling them.
@@ -220,7 +224,7 @@ public final class Limits {
 
     // --- buffers ---
     /** Arrays that the buffer pool keeps of each size (16 KiB to 4 MiB) ... */
-    public static final int POOLED_BUFFERS_PER_CLASS = 32;
+    public static final int POOLED_BUFFERS_PER_CLASS = 256;
     /** ... and their total size. On a small heap it is lower: all sizes together take at most an eighth of the heap. */
     public static final int POOLED_CLASS_BYTES = 8 << 20;
 

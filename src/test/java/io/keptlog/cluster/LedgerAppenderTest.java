@@ -13,6 +13,7 @@ import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.when;
 
 import io.keptlog.cluster.LedgerAppender.AddInterceptor;
+import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.storage.PartitionLog.Appended;
@@ -29,6 +30,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.bookkeeper.mledger.ManagedLedgerConfig;
 import org.apache.bookkeeper.mledger.ManagedLedgerException;
 import org.apache.bookkeeper.mledger.PositionFactory;
@@ -67,7 +69,11 @@ class LedgerAppenderTest {
     private FutureTask<Appended> waiting(MessageBatch batch) {
         var append = new FutureTask<>(() -> appender.append(batch, soon(), mock(SyncTarget.class), frame -> {}));
         Thread writer = Thread.ofVirtual().start(append);
-        until("the writer waits", () -> writer.getState() == Thread.State.TIMED_WAITING || append.isDone());
+        until(
+                "the writer waits",
+                () -> LockSupport.getBlocker(writer) instanceof Deadline
+                        || writer.getState() == Thread.State.TIMED_WAITING
+                        || append.isDone());
         assertThat(append.isDone()).isFalse();
         return append;
     }
@@ -139,9 +145,9 @@ class LedgerAppenderTest {
 
         confirmAll();
 
-        assertStored(4, 6, two);
-        assertStored(6, 9, three);
-        assertThat(sent).extracting(StoredFrame::endOffset).containsExactly(1L, 2L, 3L, 4L, 9L);
+        assertStored(2, 4, two);
+        assertStored(4, 7, three);
+        assertThat(sent).extracting(StoredFrame::endOffset).containsExactly(1L, 2L, 7L);
         assertThat(memory.bytes()).isZero();
     }
 
@@ -151,15 +157,15 @@ class LedgerAppenderTest {
         var plain = waiting(batch(1, 10));
         var stamped = waiting(batch(1, 10).by(new MessageBatch.ProducerStamp(7, 0, 0)));
         var later = waiting(batch(1, 10));
-        var expecting = waiting(batch(1, 10).at(7));
+        var expecting = waiting(batch(1, 10).at(5));
 
         confirmAll();
 
-        assertStored(4, 5, plain);
-        assertStored(5, 6, stamped);
-        assertStored(6, 7, later);
-        assertStored(7, 8, expecting);
-        assertThat(sent).hasSize(8);
+        assertStored(2, 3, plain);
+        assertStored(3, 4, stamped);
+        assertStored(4, 5, later);
+        assertStored(5, 6, expecting);
+        assertThat(sent).hasSize(6);
     }
 
     @Test
@@ -188,7 +194,7 @@ class LedgerAppenderTest {
         var next = waiting(batch(1, 10));
         confirmAll();
         assertStored(0, 1, next);
-        assertThat(sent).hasSize(5);
+        assertThat(sent).hasSize(3);
     }
 
     @Test
@@ -199,7 +205,7 @@ class LedgerAppenderTest {
         appender.close();
         confirmAll();
 
-        assertStored(4, 5, last);
+        assertStored(2, 3, last);
         assertThat(appender.awaitIdle(soon())).isTrue();
     }
 }

@@ -3,6 +3,7 @@ package io.keptlog.domain;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
 import java.time.Duration;
 import java.util.concurrent.Callable;
@@ -16,6 +17,8 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(60)
 class DeadlineTest {
@@ -125,5 +128,17 @@ class DeadlineTest {
         assertThat(later.await(held)).isTrue();
         assertThat(over.tryLock(lock)).isFalse();
         assertThat(interrupted(() -> later.tryLock(lock), release::countDown)).isTrue();
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {20, 1_200})
+    void aParkThatNobodyEndsLastsUntilTheDeadlineInSpiteOfAnInterrupt(int millis) {
+        assertTimeoutPreemptively(Duration.ofSeconds(20), () -> {
+            Deadline deadline = Deadline.inMillis(millis);
+            Thread.currentThread().interrupt();
+            deadline.parkUntil(() -> false);
+            assertThat(deadline.passed()).isTrue();
+            assertThat(Thread.interrupted()).isTrue();
+        });
     }
 }

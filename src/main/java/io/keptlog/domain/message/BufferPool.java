@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain.message;
 
+import io.keptlog.domain.FreeList;
 import io.keptlog.domain.Limits;
-import java.util.concurrent.ArrayBlockingQueue;
 
 /**
  * Reusable byte arrays for request bodies, batches and replies. Their sizes are powers of two from 16 KiB and the values halfway between them.
@@ -13,7 +13,7 @@ public final class BufferPool {
     private static final int SMALLEST_BITS = 14;
     private static final int CLASSES = 17;
 
-    private final ArrayBlockingQueue<byte[]>[] classes;
+    private final FreeList<byte[]>[] classes;
 
     public BufferPool() {
         this(Limits.POOLED_CLASS_BYTES);
@@ -22,10 +22,9 @@ public final class BufferPool {
     /** @param classBytes maximum bytes to keep of each size; one array is always kept */
     @SuppressWarnings({"unchecked", "rawtypes"})
     public BufferPool(int classBytes) {
-        classes = new ArrayBlockingQueue[CLASSES];
+        classes = new FreeList[CLASSES];
         for (int i = 0; i < CLASSES; i++) {
-            classes[i] =
-                    new ArrayBlockingQueue<>(Math.clamp(classBytes / sizeOf(i), 1, Limits.POOLED_BUFFERS_PER_CLASS));
+            classes[i] = new FreeList<>(Math.clamp(classBytes / sizeOf(i), 1, Limits.POOLED_BUFFERS_PER_CLASS));
         }
     }
 

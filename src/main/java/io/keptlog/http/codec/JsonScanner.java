@@ -197,6 +197,10 @@ final class JsonScanner {
     /** The position of the next quote, backslash, control character or non-ASCII byte. Checks eight bytes at a time. */
     private int special(int from) {
         int p = from;
+        // Long runs of base64 are skipped with a cheaper test, which also stops at a space or an exclamation mark.
+        while (p + 32 <= end && ((unusual(p) | unusual(p + 8) | unusual(p + 16) | unusual(p + 24)) & HIGHS) == 0) {
+            p += 32;
+        }
         while (true) {
             long word = (long) WORD.get(bytes, p);
             long quote = word ^ ('"' * ONES);
@@ -211,6 +215,12 @@ final class JsonScanner {
             }
             p += Long.BYTES;
         }
+    }
+
+    /** Some byte of the result has its high bit set if one of eight bytes is below '#', a backslash, or not ASCII. */
+    private long unusual(int at) {
+        long word = (long) WORD.get(bytes, at);
+        return word | (word - '#' * ONES) | ((word ^ ('\\' * ONES)) - ONES);
     }
 
     /** Reads a number, which becomes the text. */

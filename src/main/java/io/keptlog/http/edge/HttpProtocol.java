@@ -2,6 +2,7 @@
 package io.keptlog.http.edge;
 
 import io.keptlog.access.LoginThrottle;
+import io.keptlog.domain.Limits;
 import jakarta.servlet.ServletException;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -24,6 +25,7 @@ import org.apache.tomcat.util.net.AbstractEndpoint.Handler.SocketState;
 import org.apache.tomcat.util.net.ApplicationBufferHandler;
 import org.apache.tomcat.util.net.NioChannel;
 import org.apache.tomcat.util.net.NioEndpoint;
+import org.apache.tomcat.util.net.SocketBufferHandler;
 import org.apache.tomcat.util.net.SocketEvent;
 import org.apache.tomcat.util.net.SocketWrapperBase;
 
@@ -130,6 +132,16 @@ public final class HttpProtocol extends Http11NioProtocol {
                     // Until the handshake is complete, this is the time when the connection was accepted.
                     && System.currentTimeMillis() - handshaking.getLastRead() > getConnectionTimeout();
             return super.processSocket(socket, isLate ? SocketEvent.ERROR : event, dispatch);
+        }
+
+        /** Tomcat creates a channel only when it has none to reuse, so the count limits the large buffers. */
+        @Override
+        protected NioChannel createChannel(SocketBufferHandler buffers) {
+            boolean few = getConnectionCount() <= getMaxConnections() / Limits.SOCKET_WRITE_LARGE_PART;
+            return super.createChannel(
+                    few
+                            ? new SocketBufferHandler(Limits.SOCKET_READ_BYTES, Limits.SOCKET_WRITE_LARGE_BYTES, false)
+                            : buffers);
         }
 
         private boolean isUsedSince(long millisSinceEpoch) {

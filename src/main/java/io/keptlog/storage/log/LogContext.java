@@ -5,6 +5,7 @@ import static io.keptlog.storage.frame.FrameHeader.HEADER_BYTES;
 
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.FreeList;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.StoreObserver;
@@ -19,7 +20,6 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.time.InstantSource;
 import java.util.Map;
-import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.Semaphore;
@@ -144,8 +144,8 @@ record LogContext(
         private static final int LARGE_BYTES = (1 << 20) + 4096;
         private static final int LARGE_KEPT = 16;
 
-        private final ArrayBlockingQueue<MemorySegment> small = new ArrayBlockingQueue<>(SMALL_KEPT);
-        private final ArrayBlockingQueue<MemorySegment> large = new ArrayBlockingQueue<>(LARGE_KEPT);
+        private final FreeList<MemorySegment> small = new FreeList<>(SMALL_KEPT);
+        private final FreeList<MemorySegment> large = new FreeList<>(LARGE_KEPT);
 
         /**
          * Returns a frame with the batch's body and padding. The caller writes the header.
@@ -181,16 +181,14 @@ record LogContext(
                 Arena arena = Arena.ofShared();
                 return new FrameBuffer(arena.allocate(length, FrameHeader.ALIGNMENT_BYTES), arena::close);
             }
-            ArrayBlockingQueue<MemorySegment> pool = length <= SMALL_BYTES ? small : large;
+            FreeList<MemorySegment> pool = length <= SMALL_BYTES ? small : large;
             MemorySegment kept = pool.poll();
             MemorySegment whole = kept != null
                     ? kept
                     : Arena.ofAuto()
                             .allocate(length <= SMALL_BYTES ? SMALL_BYTES : LARGE_BYTES, FrameHeader.ALIGNMENT_BYTES);
             // If the pool is full, the buffer is garbage.
-            return new FrameBuffer(whole.asSlice(0, length), () -> {
-                boolean unused = pool.offer(whole);
-            });
+            return new FrameBuffer(whole.asSlice(0, length), () -> pool.offer(whole));
         }
 
         /**

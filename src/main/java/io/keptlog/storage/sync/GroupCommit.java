@@ -100,7 +100,7 @@ public final class GroupCommit {
         if (onThisThread) {
             syncOnCaller();
         }
-        waiter.park(deadline);
+        deadline.parkUntil(() -> waiter.outcome != null);
         if (waiter.outcome == null) {
             lock.lock();
             try {
@@ -436,18 +436,6 @@ public final class GroupCommit {
             if (outcome == null) {
                 outcome = how;
                 LockSupport.unpark(thread);
-            }
-        }
-
-        /** Returns when it is released or the deadline has passed. */
-        void park(Deadline deadline) {
-            boolean interrupted = false;
-            while (outcome == null && !deadline.passed()) {
-                LockSupport.parkNanos(this, deadline.remainingNanos());
-                interrupted |= Thread.interrupted();
-            }
-            if (interrupted) {
-                Thread.currentThread().interrupt();
             }
         }
     }
