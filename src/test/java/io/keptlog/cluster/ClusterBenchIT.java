@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster;
 
+import java.util.regex.Pattern;
 import io.keptlog.bench.ClosedLoop.Result;
 import io.keptlog.bench.Loops;
 import io.keptlog.bench.TargetDirectory;
@@ -30,7 +31,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("bench")
 class ClusterBenchIT {
     private static final Duration MEASURED = Duration.ofSeconds(Integer.getInteger("bench.seconds", 4));
-    private static final int TURNS = Integer.getInteger("bench.turns", 3);
+    private static final Pattern ONLY = Pattern.compile(System.getProperty("bench.only", ""));
+private static final int TURNS = Integer.getInteger("bench.turns", 3);
     /** Long enough for the JIT compilers of all processes. */
     private static final Duration FIRST_WARM_UP = Duration.ofSeconds(Integer.getInteger("bench.warm.seconds", 25));
 
@@ -84,7 +86,8 @@ class ClusterBenchIT {
     }
 
     private void compare(String what, String durability, byte[] body, int atOnce) throws Exception {
-        Result http = null;
+        if (!ONLY.matcher(what).find()) { return; }
+Result http = null;
         Result raw = null;
         for (int turn = 0; turn < TURNS; turn++) {
             Map<String, String> policy = Map.of("ensemble_size", "2", "write_quorum", "2", "ack_quorum", "2");
