@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster;
 
-import java.util.regex.Pattern;
 import io.keptlog.bench.ClosedLoop.Result;
 import io.keptlog.bench.Loops;
 import io.keptlog.bench.TargetDirectory;
@@ -18,8 +17,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.regex.Pattern;
+import org.apache.bookkeeper.client.BookKeeper;
 import org.apache.bookkeeper.client.api.LedgerEntries;
 import org.apache.bookkeeper.client.api.ReadHandle;
+import org.apache.bookkeeper.conf.ClientConfiguration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -32,7 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 class ClusterBenchIT {
     private static final Duration MEASURED = Duration.ofSeconds(Integer.getInteger("bench.seconds", 4));
     private static final Pattern ONLY = Pattern.compile(System.getProperty("bench.only", ""));
-private static final int TURNS = Integer.getInteger("bench.turns", 3);
+    private static final int TURNS = Integer.getInteger("bench.turns", 3);
     /** Long enough for the JIT compilers of all processes. */
     private static final Duration FIRST_WARM_UP = Duration.ofSeconds(Integer.getInteger("bench.warm.seconds", 25));
 
@@ -46,17 +48,29 @@ private static final int TURNS = Integer.getInteger("bench.turns", 3);
     private ClusterProcesses cluster;
     private LedgerClient client;
 
+    /** With BookKeeper's default of at most 5,000 entries a second for a ledger. */
+    private BookKeeper throttled;
+
+    private BookKeeper unthrottled;
+
     @Test
     void measureAgainstARawClient() throws Exception {
-        table.add("| what | HTTP /s | raw /s | ratio | HTTP p50 µs | raw p50 µs | HTTP p99 µs | raw p99 µs |");
+        table.add(
+                "| what | HTTP /s | default raw /s | ratio | unthrottled raw /s | ratio | HTTP p50, p99 µs | unthrottled p50, p99 µs |");
         table.add("|---|---|---|---|---|---|---|---|");
         try (var processes = new ClusterProcesses(directory, 3, 1, "--broker-heap=1024")) {
             cluster = processes;
             int zooKeeper = cluster.zooKeeperPort();
             var metadata = new ClusterMetadata("zk:127.0.0.1:" + zooKeeper, 10_000);
-            client = new LedgerClient(
-                    metadata, "zk+hierarchical://127.0.0.1:" + zooKeeper + "/ledgers", 3, RackPolicy.DEFAULT, null);
-            try (metadata) {
+            String ledgers = "zk+hierarchical://127.0.0.1:" + zooKeeper + "/ledgers";
+            client = new LedgerClient(metadata, ledgers, 3, RackPolicy.DEFAULT, null);
+            var defaults =
+                    new ClientConfiguration().setMetadataServiceUri(ledgers).setUseV2WireProtocol(true);
+            try (metadata;
+                    var withLimit = new BookKeeper(defaults);
+                    var withoutLimit = new BookKeeper(new ClientConfiguration(defaults).setThrottleValue(0))) {
+                throttled = withLimit;
+                unthrottled = withoutLimit;
                 for (String durability : List.of("replicated", "persisted")) {
                     compare("1 × 1 KB, " + durability + ", 64 at once", durability, Loops.messages(1, 1024), 64);
                 }
@@ -86,9 +100,12 @@ private static final int TURNS = Integer.getInteger("bench.turns", 3);
     }
 
     private void compare(String what, String durability, byte[] body, int atOnce) throws Exception {
-        if (!ONLY.matcher(what).find()) { return; }
-Result http = null;
+        if (!ONLY.matcher(what).find()) {
+            return;
+        }
+        Result http = null;
         Result raw = null;
+        Result byDefault = null;
         for (int turn = 0; turn < TURNS; turn++) {
             Map<String, String> policy = Map.of("ensemble_size", "2", "write_quorum", "2", "ack_quorum", "2");
             String topic = cluster.createTopic("bench" + System.nanoTime(), policy, 1, durability);
@@ -98,10 +115,13 @@ Result http = null;
             Duration warmUp = table.size() == 2 && turn == 0 ? FIRST_WARM_UP : WARM_UP;
             int port = URI.create(cluster.addresses.getFirst()).getPort();
             http = and(http, Loops.to(port).produce(topic, body).run(atOnce, warmUp, MEASURED));
-            raw = and(raw, RawAdds.run(client, POLICY, entryBytes(owner, topic), atOnce, warmUp, MEASURED));
+            int bytes = entryBytes(owner, topic);
+            // Otherwise the broker would audit these messages during the raw client's turn.
             owner.delete(Client.streamOf(topic)).expect(204);
+            raw = and(raw, RawAdds.run(unthrottled, POLICY, bytes, atOnce, warmUp, MEASURED));
+            byDefault = and(byDefault, RawAdds.run(throttled, POLICY, bytes, atOnce, WARM_UP, MEASURED));
         }
-        row(what, http, raw);
+        row(what, http, byDefault, raw);
     }
 
     /** Adds up all turns, because a single one may be lucky. */
@@ -126,17 +146,19 @@ Result http = null;
         }
     }
 
-    private void row(String what, Result http, Result raw) {
+    private void row(String what, Result http, Result byDefault, Result raw) {
         String line = String.format(
                 Locale.ROOT,
-                "| %s | %.0f | %.0f | %.2f | %.0f | %.0f | %.0f | %.0f |",
+                "| %s | %.0f | %.0f | %.2f | %.0f | %.2f | %.0f, %.0f | %.0f, %.0f |",
                 what,
                 http.perSecond(),
+                byDefault.perSecond(),
+                http.perSecond() / byDefault.perSecond(),
                 raw.perSecond(),
                 http.perSecond() / raw.perSecond(),
                 http.micros(50),
-                raw.micros(50),
                 http.micros(99),
+                raw.micros(50),
                 raw.micros(99));
         System.out.println(line);
         table.add(line);

@@ -11,6 +11,7 @@ import java.util.Random;
 import java.util.concurrent.atomic.AtomicReference;
 import org.HdrHistogram.ConcurrentHistogram;
 import org.HdrHistogram.Histogram;
+import org.apache.bookkeeper.client.BookKeeper;
 import org.apache.bookkeeper.client.api.WriteHandle;
 
 /** Adds entries to one ledger with BookKeeper's client, with a constant number in flight. */
@@ -30,11 +31,18 @@ final class RawAdds {
     }
 
     static Result run(
-            LedgerClient client, QuorumPolicy policy, int entryBytes, int atOnce, Duration warmUp, Duration measured)
+            BookKeeper client, QuorumPolicy policy, int entryBytes, int atOnce, Duration warmUp, Duration measured)
             throws Exception {
         var entry = new byte[entryBytes];
         new Random(42).nextBytes(entry);
-        WriteHandle ledger = Deadline.inMillis(10_000).get(client.createLedger(policy, new byte[0]));
+        WriteHandle ledger = Deadline.inMillis(10_000)
+                .get(client.newCreateLedgerOp()
+                        .withEnsembleSize(policy.ensembleSize())
+                        .withWriteQuorumSize(policy.writeQuorum())
+                        .withAckQuorumSize(policy.ackQuorum())
+                        .withDigestType(LedgerClient.DIGEST)
+                        .withPassword(LedgerClient.NO_PASSWORD)
+                        .execute());
         var adds = new RawAdds(ledger, entry);
         for (int i = 0; i < atOnce; i++) {
             adds.next();
@@ -52,7 +60,7 @@ final class RawAdds {
         if (failed != null) {
             throw new AssertionError("a raw add failed", failed);
         }
-        Deadline.inMillis(10_000).get(client.deleteLedger(ledger.getId()));
+        client.deleteLedger(ledger.getId());
         return new Result(adds.nanos.getTotalCount(), seconds, adds.nanos, new Histogram(HIGHEST_NANOS, 3));
     }
 
