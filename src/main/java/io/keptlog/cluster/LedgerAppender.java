@@ -30,6 +30,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Condition;
@@ -49,7 +50,7 @@ import org.jspecify.annotations.Nullable;
  * Appends to a partition's managed ledger. Assigns offsets under its lock and submits the frames in that order; the answers come in the same order, on
  * the managed ledger's thread, and move the confirmed end.
  *
- * <p>Bookies and their client work about as long for a small entry as for one of 64 KiB. So small batches that arrive while several frames are in flight
+ * <p>Each entry costs the bookies and their client time, however small it is. So small batches that arrive while several frames are in flight
  * share one frame, which is submitted with the next answer (docs/adr/0115).
  *
  * <p>After a failed answer, the outcome of everything in flight is unknown. No new frame is submitted until all answers have come; then the next offset is
@@ -79,6 +80,9 @@ final class LedgerAppender implements AddEntryCallback {
     private ProducerStates submittedProducers;
     private int inFlight;
     private int failures;
+
+    /** That of {@link #submitted}. The interceptor's own number rises earlier, when a writer may still be continuing the failed frames. */
+    private int generation;
 
     /** Exists only while a frame is in flight, whose answer submits or refuses it. */
     private @Nullable SharedFrame shared;
@@ -204,7 +208,7 @@ final class LedgerAppender implements AddEntryCallback {
      * Appends a batch and waits for the ack quorum.
      *
      * @param log the log that the result can be awaited on
-     * @param stored is called with a new frame that begins with this batch, before this returns
+     * @param stored is called once for a new frame, by one of its writers
      * @throws KeptlogException PRODUCE_TIMEOUT: the batch may be stored; any other: it is not
      */
     Appended append(MessageBatch batch, Deadline deadline, SyncTarget log, Consumer<StoredFrame> stored) {
@@ -213,8 +217,9 @@ final class LedgerAppender implements AddEntryCallback {
             Submission submission = submit(wanted, deadline);
             ProducerVerdict old = submission.old();
             if (old == null) {
-                StoredFrame frame = await(Objects.requireNonNull(submission.answer()), deadline);
-                if (submission.messagesBefore() == 0) {
+                Answer answer = Objects.requireNonNull(submission.answer());
+                StoredFrame frame = await(answer, deadline);
+                if (!answer.seen.getAndSet(true)) {
                     stored.accept(frame);
                 }
                 long baseOffset = frame.baseOffset() + submission.messagesBefore();
@@ -227,7 +232,7 @@ final class LedgerAppender implements AddEntryCallback {
         }
     }
 
-    private static StoredFrame await(CompletableFuture<StoredFrame> answer, Deadline deadline) {
+    private static StoredFrame await(Answer answer, Deadline deadline) {
         Thread writer = Thread.currentThread();
         var unused = answer.whenComplete((frame, failure) -> LockSupport.unpark(writer));
         deadline.parkUntil(answer::isDone);
@@ -248,8 +253,7 @@ final class LedgerAppender implements AddEntryCallback {
      *
      * @param messagesBefore those of other batches in the same frame
      */
-    private record Submission(
-            @Nullable CompletableFuture<StoredFrame> answer, int messagesBefore, @Nullable ProducerVerdict old) {}
+    private record Submission(@Nullable Answer answer, int messagesBefore, @Nullable ProducerVerdict old) {}
 
     /** Copies a batch into an array that is exactly its frame, with the header still empty. */
     private static MessageBatch framed(MessageBatch batch) {
@@ -296,7 +300,7 @@ final class LedgerAppender implements AddEntryCallback {
                     }
                 }
                 if (batch.mayBeStoredAt(submitted.endOffset())) {
-                    var answer = new CompletableFuture<StoredFrame>();
+                    var answer = new Answer();
                     accepted = true;
                     send(framed, time, length, answer);
                     return new Submission(answer, 0, null);
@@ -341,7 +345,7 @@ final class LedgerAppender implements AddEntryCallback {
     }
 
     /** @param batch its array is the frame, and must not be changed afterwards */
-    private void send(MessageBatch batch, long time, int reservedBytes, CompletableFuture<StoredFrame> answer) {
+    private void send(MessageBatch batch, long time, int reservedBytes, Answer answer) {
         MemorySegment bytes = MemorySegment.ofArray(batch.bytes());
         var header = new FrameHeader(
                 batch.bodyLength(),
@@ -356,7 +360,7 @@ final class LedgerAppender implements AddEntryCallback {
                 batch.producer(),
                 false);
         int crc = header.write(bytes, 0, header.baseOffset());
-        var append = new PendingAppend(bytes, header, submitted.after(header, crc), interceptor.generation(), answer);
+        var append = new PendingAppend(bytes, header, submitted.after(header, crc), generation, answer);
         submitted = append.after;
         inFlight++;
         submittedProducers.applied(header);
@@ -485,6 +489,7 @@ final class LedgerAppender implements AddEntryCallback {
         sendShared();
         if (state == State.DRAINING && inFlight == 0) {
             submitted = confirmed;
+            generation = interceptor.generation();
             submittedProducers = new ProducerStates(confirmedProducers.list());
             state = State.STALLED;
             stallReason = "A write has failed; the partition is waiting for a new ledger.";
@@ -580,22 +585,22 @@ final class LedgerAppender implements AddEntryCallback {
         return locked(() -> deadline.await(changed, () -> inFlight == 0));
     }
 
+    /** What all writers of one frame wait for. */
+    private static final class Answer extends CompletableFuture<StoredFrame> {
+        final AtomicBoolean seen = new AtomicBoolean();
+    }
+
     /** A submitted frame that waits for its answer. */
     private static final class PendingAppend {
         final MemorySegment bytes;
         final FrameHeader header;
         final FrameChain after;
         final int generation;
-        final CompletableFuture<StoredFrame> answer;
+        final Answer answer;
         /** Whether a bookie may have seen it. */
         volatile boolean sent;
 
-        PendingAppend(
-                MemorySegment bytes,
-                FrameHeader header,
-                FrameChain after,
-                int generation,
-                CompletableFuture<StoredFrame> answer) {
+        PendingAppend(MemorySegment bytes, FrameHeader header, FrameChain after, int generation, Answer answer) {
             this.bytes = bytes;
             this.header = header;
             this.after = after;
@@ -609,7 +614,7 @@ final class LedgerAppender implements AddEntryCallback {
         private static final int BATCH_MAX_BYTES = 16 << 10;
         private static final int MAX_BYTES = 64 << 10;
 
-        final CompletableFuture<StoredFrame> answer = new CompletableFuture<>();
+        final Answer answer = new Answer();
         final List<MessageBatch> batches = new ArrayList<>();
         int count;
         int reservedBytes;

@@ -273,7 +273,7 @@ public record KeptlogProperties(
 
         /** For the arrays of one size that are kept for later requests. */
         int pooledClassBytes() {
-            return (int) Math.min(Limits.POOLED_CLASS_BYTES, heapBytes / 128);
+            return (int) Math.min(Limits.POOLED_CLASS_BYTES, heapBytes / 160);
         }
     }
 }

@@ -83,7 +83,7 @@ function copies(reply) {
     reply.entries.length > 0 &&
       card(
         'Newest entries',
-        h('p', {class: 'hint'}, 'An entry is one batch of messages.'),
+        h('p', {class: 'hint'}, 'An entry holds one or more batches of messages.'),
         table(
           'Entries',
           [

@@ -6,6 +6,8 @@ import static io.keptlog.storage.TestLogs.refused;
 import static io.keptlog.storage.TestLogs.soon;
 import static io.keptlog.storage.TestLogs.until;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.mockito.ArgumentMatchers.any;
 import static org.mockito.ArgumentMatchers.anyInt;
 import static org.mockito.Mockito.doAnswer;
@@ -22,7 +24,7 @@ import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.ProducerStates;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
-import java.time.InstantSource;
+import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -35,6 +37,7 @@ import org.apache.bookkeeper.mledger.ManagedLedgerConfig;
 import org.apache.bookkeeper.mledger.ManagedLedgerException;
 import org.apache.bookkeeper.mledger.PositionFactory;
 import org.apache.bookkeeper.mledger.impl.ManagedLedgerImpl;
+import org.apache.bookkeeper.mledger.intercept.ManagedLedgerInterceptor.AddEntryOperation;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -44,12 +47,19 @@ class LedgerAppenderTest {
     private final BlockingQueue<Object> unanswered = new LinkedBlockingQueue<>();
     private final SharedBytes memory = new SharedBytes(1 << 20);
     private final List<StoredFrame> sent = new CopyOnWriteArrayList<>();
+    private final AddInterceptor interceptor = new AddInterceptor(new ManagedLedgerConfig());
+    /** A writer reads the clock while it holds the appender's lock. */
+    private volatile Runnable onClock = () -> {};
+
     private final LedgerAppender appender = new LedgerAppender(
             ledger,
-            new AddInterceptor(new ManagedLedgerConfig()),
+            interceptor,
             mock(LedgerReader.class),
             memory,
-            InstantSource.system(),
+            () -> {
+                onClock.run();
+                return Instant.now();
+            },
             5,
             1,
             FrameChain.beginning(5),
@@ -207,5 +217,30 @@ class LedgerAppenderTest {
 
         assertStored(2, 3, last);
         assertThat(appender.awaitIdle(soon())).isTrue();
+    }
+
+    @Test
+    void aFrameThatIsSubmittedWhileTheOneBeforeItFailsNeverReachesALedger() {
+        var first = waiting(batch(1, 10));
+        onClock = () -> {
+            Thread failing = Thread.ofVirtual().start(this::failOne);
+            until("the failure waits for the lock", () -> failing.getState() == Thread.State.WAITING);
+        };
+
+        var second = waiting(batch(1, 10));
+        assertRefused(ErrorCode.QUORUM_UNAVAILABLE, first);
+
+        AddEntryOperation queued = mock();
+        when(queued.getCtx()).thenReturn(unanswered.element());
+        assertThatIllegalStateException().isThrownBy(() -> interceptor.beforeAddEntry(queued, 1));
+        failOne();
+        assertRefused(ErrorCode.QUORUM_UNAVAILABLE, second);
+
+        onClock = () -> {};
+        appender.resume(null);
+        var unused = waiting(batch(1, 10));
+        when(queued.getCtx()).thenReturn(unanswered.element());
+        assertThatNoException().isThrownBy(() -> interceptor.beforeAddEntry(queued, 1));
+        confirmAll();
     }
 }
