@@ -37,6 +37,7 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.bookkeeper.mledger.AsyncCallbacks.AddEntryCallback;
 import org.apache.bookkeeper.mledger.ManagedLedgerConfig;
@@ -207,11 +208,15 @@ final class LedgerAppender implements AddEntryCallback {
     /**
      * Appends a batch and waits for the ack quorum.
      *
-     * @param log the log that the result can be awaited on
+     * @param log gives what the result can be awaited on, for the place of a new frame, or null for a duplicate
      * @param stored is called once for a new frame, by one of its writers
      * @throws KeptlogException PRODUCE_TIMEOUT: the batch may be stored; any other: it is not
      */
-    Appended append(MessageBatch batch, Deadline deadline, SyncTarget log, Consumer<StoredFrame> stored) {
+    Appended append(
+            MessageBatch batch,
+            Deadline deadline,
+            Function<@Nullable Place, SyncTarget> log,
+            Consumer<StoredFrame> stored) {
         MessageBatch wanted = batch;
         while (true) {
             Submission submission = submit(wanted, deadline);
@@ -223,10 +228,10 @@ final class LedgerAppender implements AddEntryCallback {
                     stored.accept(frame);
                 }
                 long baseOffset = frame.baseOffset() + submission.messagesBefore();
-                return new Appended(baseOffset, baseOffset + wanted.count(), epoch, false, log);
+                return new Appended(baseOffset, baseOffset + wanted.count(), epoch, false, log.apply(frame.place()));
             }
             if (old.isDuplicate()) {
-                return new Appended(old.baseOffset(), old.endOffset(), old.epoch(), true, log);
+                return new Appended(old.baseOffset(), old.endOffset(), old.epoch(), true, log.apply(null));
             }
             wanted = wanted.without(old.oldMessages());
         }

@@ -27,6 +27,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
+import java.util.function.Supplier;
 import org.apache.bookkeeper.client.LedgerHandle;
 import org.apache.bookkeeper.mledger.impl.ManagedLedgerImpl;
 import org.apache.bookkeeper.net.BookieId;
@@ -89,10 +90,29 @@ final class LedgerLog extends OwnedLog {
         if (batch.producer() != null) {
             producers.requireSnapshot(appender);
         }
-        return appender.append(batch, deadline, this, frame -> {
+        return appender.append(batch, deadline, place -> place == null ? this : new ConfirmedAppend(place), frame -> {
             roller.stored(frame);
             producers.passed(frame);
         });
+    }
+
+    /** Remembers where a batch is. To find it by its offset may take many reads from the bookies. */
+    private final class ConfirmedAppend implements LedgerSyncTarget {
+        private final Place place;
+
+        ConfirmedAppend(Place place) {
+            this.place = place;
+        }
+
+        @Override
+        public Evidence awaitReplicated(long end, Deadline deadline) {
+            return evidence(end, () -> place, deadline);
+        }
+
+        @Override
+        public long persistedEnd() {
+            return LedgerLog.this.persistedEnd();
+        }
     }
 
     @Override
@@ -102,18 +122,18 @@ final class LedgerLog extends OwnedLog {
                     ErrorCode.PRODUCE_TIMEOUT,
                     "Not enough bookies confirmed offset " + (end - 1) + " in time; it may be stored.");
         }
+        return evidence(end, () -> reader.find(end - 1, deadline), deadline);
+    }
+
+    private Evidence evidence(long end, Supplier<Place> place, Deadline deadline) {
         try {
-            return evidence(end, deadline);
+            return end <= firstOffset() ? Evidence.ON_STABLE_STORAGE : evidence(place.get(), deadline);
         } catch (KeptlogException e) {
             throw ClusterErrors.afterAppend(e);
         }
     }
 
-    private Evidence evidence(long end, Deadline deadline) {
-        if (end <= firstOffset()) {
-            return Evidence.ON_STABLE_STORAGE;
-        }
-        Place place = reader.find(end - 1, deadline);
+    private Evidence evidence(Place place, Deadline deadline) {
         LedgerHandle open = ledger.getCurrentLedger();
         boolean isOpen = open != null && open.getId() == place.ledgerId();
         List<String> bookies = isOpen

@@ -77,7 +77,8 @@ class LedgerAppenderTest {
     }
 
     private FutureTask<Appended> waiting(MessageBatch batch) {
-        var append = new FutureTask<>(() -> appender.append(batch, soon(), mock(SyncTarget.class), frame -> {}));
+        var append =
+                new FutureTask<>(() -> appender.append(batch, soon(), place -> mock(SyncTarget.class), frame -> {}));
         Thread writer = Thread.ofVirtual().start(append);
         until(
                 "the writer waits",

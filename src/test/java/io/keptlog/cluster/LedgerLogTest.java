@@ -227,6 +227,24 @@ class LedgerLogTest {
         }
     }
 
+    @Test
+    void theProofOfAMessageNeedsNoReadWhenLaterOnesHavePushedItOutOfMemory() throws Exception {
+        PartitionStorage storage = broker.storage(ReadMemory.of(100_000));
+        try (LedgerLog log = broker.create(storage, LedgerFixture.newSpec(Durability.PERSISTED), POLICY)) {
+            append(log, "first");
+            Appended second = append(log, "second");
+            append(log, "x".repeat(100_000));
+            // From now on, the ledger cannot be opened for reading.
+            broker.client.deleteLedger(log.ledgers().getLast().ledgerId()).get();
+
+            refused(ErrorCode.PARTITION_DAMAGED, () -> log.awaitPersisted(second.endOffset(), soon()));
+            assertThat(second.syncTarget()
+                            .awaitPersisted(second.endOffset(), soon())
+                            .entryId())
+                    .isEqualTo(1);
+        }
+    }
+
     /** The metadata store may be slow or away. */
     @Test
     void theProofOfANewMessageNeedsNothingFromTheMetadataStore() throws Exception {

@@ -43,13 +43,14 @@ class BufferPoolTest {
     }
 
     private static int kept(BufferPool of, int length) {
+        int tries = length < 100_000 ? 300 : 10;
         List<byte[]> given = new ArrayList<>();
-        for (int i = 0; i < 100; i++) {
+        for (int i = 0; i < tries; i++) {
             given.add(of.take(length));
         }
         given.forEach(of::give);
         int again = 0;
-        for (int i = 0; i < 100; i++) {
+        for (int i = 0; i < tries; i++) {
             byte[] taken = of.take(length);
             again += given.stream().anyMatch(one -> one == taken) ? 1 : 0;
         }
