@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the pages of one topic have in common: its name, its durability, and the tabs.
 import {get, path} from './api.js';
-import {h} from './dom.js';
+import {fill, h} from './dom.js';
 import {clustered} from './server.js';
-import {heading, pill} from './ui.js';
+import {heading, pill, problemBox} from './ui.js';
 import {POLICIES} from './words.js';
 
 const TABS = [
@@ -38,9 +38,20 @@ export function topicFrame({stream, topic, inCluster, at}, tab, content) {
       ],
     }),
     h('p', {class: 'note'}, pill(level, level === 'persisted' ? 'good' : 'plain'), ' ', POLICIES[level]?.short ?? ''),
+    tab !== '/durability' && problems(at),
     h('nav', {class: 'tabs', 'aria-label': 'Topic'}, h('ul', {}, tabs.map(([suffix, text]) => h('li', {}, h('a', {href: `#${at}${suffix}`, 'aria-current': suffix === tab ? 'page' : null}, text))))),
     content,
   );
+}
+
+/** Counts end where damage begins, so a damaged topic looks fine without this. */
+function problems(at) {
+  const place = h('div', {'aria-live': 'polite'});
+  get(`${at}/durability`).then(
+    (explained) => fill(place, problemBox(explained.problems)),
+    (error) => fill(place, h('p', {class: 'hint'}, `Could not check for damage: ${error.message}`)),
+  );
+  return place;
 }
 
 /** Partitions as the options of a select. */

@@ -91,6 +91,15 @@ export function input(name, properties = {}) {
   return h('input', {name, type: 'text', autocomplete: 'off', spellcheck: 'false', ...properties});
 }
 
+/** The server would read a plain number as an ID, and as microseconds. */
+export const NOT_AN_ID = {pattern: '.*\\D.*', title: 'A number would be read as an ID. Add a letter to it.'};
+export const WITH_UNIT = {pattern: '.*[A-Za-z].*', title: 'Add a unit, for example 7 days.'};
+
+/** A warning for the top of a page; nothing if there are no problems. */
+export function problemBox(problems, ...more) {
+  return problems?.length > 0 && h('div', {class: 'error problems'}, icon(ICONS.warn), h('div', {}, problems.slice(0, 3).map((problem) => h('p', {}, problem)), problems.length > 3 && h('p', {}, `And ${problems.length - 3} more.`), more));
+}
+
 export function select(name, options, value, properties = {}) {
   return h('select', {name, ...properties}, options.map(([key, text]) => h('option', {value: key, selected: String(key) === String(value)}, text)));
 }
@@ -147,7 +156,7 @@ export function form(fields, submitText, submit, {extra = [], kind = 'primary', 
     const missing = element.querySelector(':invalid:not(fieldset)');
     if (missing) {
       missing.closest('details')?.setAttribute('open', '');
-      fill(problem, errorBox({message: `${missing.labels?.[0]?.textContent ?? missing.name}: ${missing.validationMessage}`}));
+      fill(problem, errorBox({message: `${missing.labels?.[0]?.textContent ?? missing.name}: ${(missing.validity.patternMismatch && missing.title) || missing.validationMessage}`}));
       missing.focus();
       return;
     }

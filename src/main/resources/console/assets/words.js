@@ -21,9 +21,11 @@ export const OFFSET_POLICIES = {
   persisted: {title: 'Persisted', text: 'Stored offsets also survive a power failure. Storing one waits for the disk.'},
 };
 
+export const RETENTION_LIMITS = 'Retention deletes only full segments that all consumers have read.';
+
 /** Labels of topic options; hints replace the server's own descriptions. */
 export const TOPIC_OPTIONS = {
-  message_expiry: {label: 'Retention time', placeholder: 'unlimited', hint: 'Older messages are deleted. Examples: 7 days, 12 hours.'},
+  message_expiry: {label: 'Retention time', placeholder: 'unlimited', hint: `Messages are kept at least this long, for example 7 days. ${RETENTION_LIMITS}`},
   max_topic_size: {label: 'Retention size', placeholder: 'unlimited', hint: 'The oldest messages are deleted when the topic grows beyond this size. Example: 10 GiB.'},
   segment_size: {label: 'Segment size'},
   consumer_offset_durability: {label: 'Durability of consumer offsets'},

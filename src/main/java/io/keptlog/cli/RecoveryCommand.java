@@ -6,6 +6,8 @@ import io.keptlog.cli.SharedOptions.OutputOption;
 import io.keptlog.cli.SharedOptions.ServerCommand;
 import io.keptlog.cli.SharedOptions.ServerOptions;
 import java.io.IOException;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
 import picocli.CommandLine.Command;
@@ -37,7 +39,9 @@ final class RecoveryCommand {
                         + report.path("partition_id").asString();
         return List.of(
                 report.path("id").asString(),
-                report.path("time").asString(),
+                Instant.parse(report.path("time").asString())
+                        .truncatedTo(ChronoUnit.SECONDS)
+                        .toString(),
                 partition,
                 report.path("found").asString(),
                 report.path("action").asString(),

@@ -220,9 +220,7 @@ final class RepairCommand implements Callable<Integer> {
     }
 
     private static String describe(RepairPlan plan) {
-        String lost = plan.lost().stream()
-                .map(range -> range.fromOffset() + " to " + range.toOffset())
-                .collect(Collectors.joining(", ", "offsets ", " (end exclusive)"));
+        String lost = plan.lost().stream().map(range -> range.text()).collect(Collectors.joining(", ", "offsets ", ""));
         return "partition " + plan.spec().ref() + ": " + plan.damage()
                 + "\nKept: " + Output.count(plan.keptMessages(), "message") + ", " + Output.size(plan.keptBytes())
                 + ".\nLost: " + (plan.lost().isEmpty() ? "nothing" : lost)

@@ -6,6 +6,7 @@ import io.keptlog.cli.Profiles.Profile;
 import io.keptlog.cli.SharedOptions.ServerOptions;
 import java.io.Console;
 import java.io.IOException;
+import java.net.HttpURLConnection;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,6 +27,13 @@ import tools.jackson.databind.JsonNode;
 /** Options and parameters that several commands share; a command takes them as a mixin. */
 final class SharedOptions {
     private SharedOptions() {}
+
+    /** The API accepts a name of digits, but every later command would take it for the ID of something else. */
+    static void requireName(@Nullable String name) throws ServerCommand.Misuse {
+        if (name != null && name.matches("[0-9]+")) {
+            throw new ServerCommand.Misuse("The name '" + name + "' would be read as an ID. Add a letter to it.");
+        }
+    }
 
     /**
      * The address of the server and the credentials. Passwords and tokens come from files, the environment or the terminal, never from the
@@ -314,12 +322,33 @@ final class SharedOptions {
 
         /** The given partition, or all partitions of the topic when it is null. */
         int[] partitions(ServerClient client, @Nullable Integer partition) throws IOException {
-            return partition != null
-                    ? new int[] {partition}
-                    : IntStream.range(
-                                    0,
-                                    client.get(path()).path("partitions_count").asInt())
-                            .toArray();
+            if (partition != null) {
+                return new int[] {partition};
+            }
+            try {
+                return IntStream.range(
+                                0, client.get(path()).path("partitions_count").asInt())
+                        .toArray();
+            } catch (ServerClient.ServerRefused e) {
+                if (e.status() == HttpURLConnection.HTTP_FORBIDDEN) {
+                    System.err.println("You may not list the partitions of " + this + ". Choose one with --partition.");
+                }
+                throw e;
+            }
+        }
+
+        /** Counts and the newest messages end where damage begins, so they look fine without this. */
+        void warnOfProblems(ServerClient client) throws IOException {
+            try {
+                for (JsonNode problem : client.get(path() + "/durability").path("problems")) {
+                    System.err.println("PROBLEM: " + problem.asString());
+                }
+            } catch (ServerClient.ServerRefused e) {
+                // Polling needs fewer permissions. A missing topic or wrong credentials fail the next request too.
+                if (e.status() >= HttpURLConnection.HTTP_INTERNAL_ERROR) {
+                    System.err.println("Could not check " + this + " for damage: " + e.getMessage());
+                }
+            }
         }
 
         @Override

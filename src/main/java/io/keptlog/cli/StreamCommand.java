@@ -37,6 +37,7 @@ final class StreamCommand {
                     @Nullable
                     Map<String, String> options)
             throws IOException, InterruptedException {
+        SharedOptions.requireName(stream);
         try (ServerClient client = server.connect()) {
             Map<String, Object> body = new HashMap<>(Map.of("name", stream));
             if (options != null && !options.isEmpty()) {

@@ -70,6 +70,7 @@ final class TailCommand extends ServerCommand {
             throw new Misuse("Topic " + topic + " has " + partitions.length + " partitions, more than the "
                     + PARTITIONS_MAX + " that can be read at once. Choose one with --partition.");
         }
+        topic.warnOfProblems(client);
         List<PartitionReader> readers = new ArrayList<>();
         for (int one : partitions) {
             readers.add(new PartitionReader(client, topic.path(), one, options.persisted, start()));
@@ -120,7 +121,8 @@ final class TailCommand extends ServerCommand {
         boolean away = false;
         while (true) {
             try {
-                JsonNode reply = reader.read(first ? Math.max(1, last) : BATCH, first || noFollow ? 0 : WAIT_MILLIS);
+                JsonNode reply =
+                        reader.read(first ? Math.max(1, last) : BATCH, first || noFollow || away ? 0 : WAIT_MILLIS);
                 if (away) {
                     System.err.println("Partition " + reader.partition() + ": connected again");
                     away = false;

@@ -76,6 +76,8 @@ final class TopicCommand {
                     @Nullable
                     Map<String, String> options)
             throws IOException, InterruptedException {
+        SharedOptions.requireName(topic.topic());
+        requireUnit(options);
         Map<String, String> chosen = new HashMap<>(options == null ? Map.of() : options);
         if (durability != null) {
             chosen.put(DURABILITY, durability);
@@ -93,6 +95,14 @@ final class TopicCommand {
                             + (partitions == 1 ? " partition: " : " partitions: ") + DURABILITY + " "
                             + option(created, DURABILITY) + ", " + OFFSET_DURABILITY + " "
                             + option(created, OFFSET_DURABILITY) + ".");
+        }
+    }
+
+    /** The API reads a plain number as microseconds, which would delete messages far sooner than anybody means. */
+    private static void requireUnit(@Nullable Map<String, String> options) throws ServerCommand.Misuse {
+        if (options != null
+                && options.getOrDefault("message_expiry", "").strip().matches("0*[1-9][0-9]*")) {
+            throw new ServerCommand.Misuse("message_expiry needs a unit, for example '7 days' or '12 hours'.");
         }
     }
 
@@ -137,6 +147,7 @@ final class TopicCommand {
             output.print(
                     found,
                     summary("Topic", found) + PARTITIONS.text(found.path("partitions"), TopicCommand::partition));
+            topic.warnOfProblems(client);
         }
     }
 
@@ -232,6 +243,8 @@ final class TopicCommand {
                     @Nullable
                     List<String> reset)
             throws IOException, InterruptedException {
+        SharedOptions.requireName(name);
+        requireUnit(options);
         Map<String, Object> changes = new HashMap<>();
         if (name != null) {
             changes.put("name", name);

@@ -5,13 +5,16 @@ import io.keptlog.cli.Output.Table;
 import io.keptlog.cli.SharedOptions.OutputOption;
 import io.keptlog.cli.SharedOptions.ServerCommand;
 import io.keptlog.cli.SharedOptions.ServerOptions;
+import io.keptlog.domain.catalog.Permissions;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -29,7 +32,8 @@ final class UserCommand {
     private static final Table USERS = new Table("ID", "NAME", "STATUS");
     private static final String USER = "Name or ID of the user.";
     private static final String PERMISSIONS =
-            "JSON file such as {\"global\": {\"send_messages\": true}}, or the output of 'keptlog user show -o json'.";
+            "JSON file such as {\"global\": {\"read_topics\": true, \"send_messages\": true}},"
+                    + " or the output of 'keptlog user show -o json'.";
 
     @Command(description = "Creates a user.")
     void create(
@@ -46,6 +50,7 @@ final class UserCommand {
                     @Nullable
                     Path permissions)
             throws IOException, InterruptedException {
+        SharedOptions.requireName(user);
         Map<String, Object> body = new HashMap<>();
         body.put("username", user);
         body.put("password", ServerOptions.firstLine(password));
@@ -63,9 +68,31 @@ final class UserCommand {
     private static JsonNode json(Path file) throws IOException {
         try {
             JsonNode content = Output.JSON.readTree(Files.readAllBytes(file));
-            return content.has("permissions") ? content.path("permissions") : content;
+            JsonNode permissions = content.has("permissions") ? content.path("permissions") : content;
+            requireKnown(permissions, Permissions.class);
+            requireKnown(permissions.path("global"), Permissions.GlobalPermissions.class);
+            for (JsonNode stream : permissions.path("streams")) {
+                requireKnown(stream, Permissions.StreamPermissions.class);
+                for (JsonNode topic : stream.path("topics")) {
+                    requireKnown(topic, Permissions.TopicPermissions.class);
+                }
+            }
+            return permissions;
         } catch (JacksonException e) {
             throw new IOException(file + " is not valid JSON.", e);
+        }
+    }
+
+    /** The server ignores unknown members. */
+    private static void requireKnown(JsonNode given, Class<? extends Record> level) throws ServerCommand.Misuse {
+        List<String> known = Stream.of(level.getRecordComponents())
+                .map(one -> one.getName().replaceAll("[A-Z]", "_$0").toLowerCase(Locale.ROOT))
+                .toList();
+        for (String name : given.propertyNames()) {
+            if (!known.contains(name)) {
+                throw new ServerCommand.Misuse("Unknown name '" + name + "' in the permissions. Possible there: "
+                        + String.join(", ", known) + ".");
+            }
         }
     }
 

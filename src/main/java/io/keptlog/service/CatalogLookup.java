@@ -64,7 +64,7 @@ final class CatalogLookup {
             throw new KeptlogException(
                     ErrorCode.PARTITION_NOT_FOUND,
                     "Partition " + partitionId + " not found in this topic, which has "
-                            + topic.partitions().size() + " partitions.",
+                            + topic.partitions().size() + ".",
                     "partition_id");
         }
         return topic.spec(topic.partitions().get((int) partitionId));

@@ -5,6 +5,7 @@ import io.keptlog.domain.DiskProbeResult;
 import io.keptlog.domain.Durability.AtRisk;
 import io.keptlog.domain.Fault;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.OffsetStore;
@@ -50,13 +51,23 @@ public final class HealthService implements ExplainService.Problems {
         var problems = new ArrayList<String>();
         for (PartitionSpec spec : topic.specs()) {
             String partition = "Partition " + spec.ref().partitionId();
-            faults.getOrDefault("partition " + spec.ref(), List.of())
+            var open = reports.getOrDefault(spec.incarnation(), List.of());
+            faults.getOrDefault("partition " + spec.ref(), List.of()).stream()
+                    .filter(fault -> open.stream()
+                            .noneMatch(kept -> kept.report().detail().contains(fault.reason())))
                     .forEach(fault -> problems.add(partition + ": " + fault.reason()));
-            reports.getOrDefault(spec.incarnation(), List.of())
-                    .forEach(kept -> problems.add(partition + ", recovery report " + kept.id() + ": "
-                            + kept.report().detail()));
+            open.forEach(kept -> problems.add(partition + ", recovery report " + kept.id() + ": "
+                    + kept.report().detail() + advice(kept.report())));
         }
         return problems;
+    }
+
+    private static String advice(RecoveryReport report) {
+        return report.action() == RecoveryReport.Action.REFUSED
+                ? " Later messages are not counted or served, but may be intact. If 'keptlog verify' confirms the damage,"
+                        + " stop the server and restore a backup, or run: keptlog repair --keep-beyond --partition "
+                        + report.partition()
+                : "";
     }
 
     /** Whether at least one partition accepts writes; true for a server that has no partitions yet. */

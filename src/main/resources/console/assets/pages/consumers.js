@@ -33,7 +33,7 @@ function lag(messages) {
 function consumer(frame, positions, open, again) {
   const behind = positions.reduce((sum, p) => sum + BigInt(p.lag), 0n);
   // The lag counts only partitions in which the consumer has stored an offset.
-  const part = positions.length < frame.topic.partitions.length && h('span', {class: 'quiet'}, ` in ${positions.length} of ${frame.topic.partitions.length} partitions`);
+  const part = positions.length < frame.topic.partitions.length && h('span', {class: 'quiet'}, ` in ${positions.length} of ${frame.topic.partitions.length} partitions; no offset stored in the rest`);
   return h(
     'details',
     {class: 'card consumer', open},

@@ -5,7 +5,7 @@ import {get} from '../api.js';
 import {fill, h, refill} from '../dom.js';
 import {samples, watch} from '../history.js';
 import {library, plot} from '../plot.js';
-import {card, empty, errorBox, facts, heading, pill} from '../ui.js';
+import {card, empty, errorBox, facts, heading, pill, problemBox} from '../ui.js';
 import {DISK} from '../words.js';
 
 const COUNTS_EVERY_MILLIS = 5_000;
@@ -17,10 +17,11 @@ export async function overviewPage({signal}) {
   const tiles = h('div', {class: 'tiles'});
   const state = h('div', {});
   const trouble = h('div', {});
+  const faults = h('div', {});
   const plots = h('div', {class: 'plots'});
-  const node = h('div', {}, heading('Overview', {note: 'The last hour of this server. Times are in UTC.'}), tiles, trouble, plots, state);
+  const node = h('div', {}, heading('Overview', {note: 'The last hour of this server. Times are in UTC.'}), faults, tiles, trouble, plots, state);
   showPlots(plots, trouble, tiles, signal);
-  repeat(signal, COUNTS_EVERY_MILLIS, () => showState(state, signal));
+  repeat(signal, COUNTS_EVERY_MILLIS, () => showState(state, faults, signal));
   return {title: 'Overview', node};
 }
 
@@ -102,10 +103,11 @@ async function showPlots(place, trouble, tiles, signal) {
   });
 }
 
-async function showState(place, signal) {
+async function showState(place, faults, signal) {
   try {
     const [stats, durability] = await Promise.all([get('/stats', {signal}), get('/durability', {signal})]);
     if (!signal.aborted) {
+      refill(faults, h('div', {}, problemBox(durability.fault_reasons, durability.open_reports > 0 && h('a', {href: '#/recovery'}, 'See the recovery reports'))));
       refill(place, h('div', {class: 'columns'}, contents(stats), disk(durability), machine(stats)));
     }
   } catch (e) {
@@ -145,7 +147,6 @@ function disk(durability) {
       found && found.free_bytes >= 0 && ['Free space', format.bytes(found.free_bytes)],
       Number(durability.quarantine_bytes) > 0 && ['Quarantine', format.bytes(durability.quarantine_bytes)],
     ]),
-    durability.fault_reasons?.map((reason) => h('p', {class: 'reason'}, reason)),
     found?.doubts.map((doubt) => h('p', {class: 'hint'}, doubt.reason)),
   );
 }

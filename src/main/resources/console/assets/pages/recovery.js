@@ -9,6 +9,9 @@ import {spaced} from '../words.js';
 export async function recoveryPage({signal, again}) {
   const reports = (await get('/recovery', {signal})).toReversed();
   const open = reports.filter((r) => r.open);
+  // Names are looked up for open reports only, which are few.
+  const ids = new Set(open.map((r) => r.stream_id).filter((id) => id !== null));
+  const streams = (await Promise.allSettled([...ids].map((id) => get(path`/streams/${id}`, {signal})))).map((read) => read.value);
   return {
     title: 'Recovery',
     node: h(
@@ -19,24 +22,30 @@ export async function recoveryPage({signal, again}) {
         ? empty('No reports', 'No damage has been found at startup.')
         : [
             h('p', {}, open.length > 0 ? pill(`${format.plural(open.length, 'open report')}`, 'warn') : pill('no open reports', 'good')),
-            h('ul', {class: 'reports'}, reports.map((r) => report(r, again))),
+            h('ul', {class: 'reports'}, reports.map((r) => report(r, streams, again))),
           ],
     ),
   };
 }
 
-function place(r) {
-  return r.stream_id === null ? 'Journal or data directory' : h('a', {href: `#/streams/${r.stream_id}/topics/${r.topic_id}`}, `Stream ${r.stream_id}, topic ${r.topic_id}, partition ${r.partition_id}`);
+function place(r, streams) {
+  const stream = streams.find((s) => s?.id === r.stream_id);
+  const topic = r.open && stream?.topics.find((t) => t.id === r.topic_id);
+  const name = topic ? `${stream.name}/${topic.name}` : `Stream ${r.stream_id}, topic ${r.topic_id}`;
+  return r.stream_id === null ? 'Journal or data directory' : h('a', {href: `#/streams/${r.stream_id}/topics/${r.topic_id}`}, `${name}, partition ${r.partition_id}`);
 }
 
 function range(from, to) {
   if (Number(from) < 0) {
     return null;
   }
+  if (BigInt(to) - BigInt(from) === 1n) {
+    return String(from);
+  }
   return Number(to) < 0 ? `from ${from}` : `${from} to ${BigInt(to) - 1n}`;
 }
 
-function report(r, again) {
+function report(r, streams, again) {
   const offsets = range(r.from_offset, r.to_offset);
   const positions = range(r.from_position, r.to_position);
   return h(
@@ -44,8 +53,9 @@ function report(r, again) {
     {class: 'card report'},
     h('div', {class: 'report-head'}, h('h2', {}, `${spaced(r.found)}: ${spaced(r.action)}`), r.open ? pill('open', 'warn') : pill(r.resolved === null ? 'information' : 'resolved', 'plain')),
     h('p', {}, r.detail),
+    r.open && r.action === 'refused' && r.stream_id !== null && h('p', {}, 'Later messages may be intact. If ', h('code', {}, 'keptlog verify'), ' confirms the damage, stop the server and restore a backup, or run ', h('code', {}, `keptlog repair --keep-beyond --partition ${r.stream_id}/${r.topic_id}/${r.partition_id}`), '.'),
     facts([
-      ['Where', place(r)],
+      ['Where', place(r, streams)],
       ['When', format.isoTime(r.time)],
       offsets && ['Offsets', offsets],
       positions && ['Bytes in the file', positions],

@@ -6,8 +6,8 @@ import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {go} from '../router.js';
 import {readTopic, topicFrame} from '../topic-frame.js';
-import {button, card, confirmByName, dialog, facts, field, form, input, notice} from '../ui.js';
-import {TOPIC_OPTIONS, spaced} from '../words.js';
+import {NOT_AN_ID, WITH_UNIT, button, card, confirmByName, dialog, facts, field, form, input, notice} from '../ui.js';
+import {RETENTION_LIMITS, TOPIC_OPTIONS, spaced} from '../words.js';
 
 const AS_TEXT = {
   message_expiry: format.retention,
@@ -92,10 +92,10 @@ function edit({topic, at}, again) {
   dialog('Edit the topic', (close) =>
     form(
       [
-        field('Name', input('name', {required: true, value: topic.name})),
-        field('Retention time', input('message_expiry', {placeholder: time}), `Currently ${time}. Examples: 7 days, 12 hours, unlimited. Leave it empty to keep the current value.`),
+        field('Name', input('name', {required: true, ...NOT_AN_ID, value: topic.name})),
+        field('Retention time', input('message_expiry', {placeholder: time, ...WITH_UNIT}), `Currently ${time}. Examples: 7 days, 12 hours, unlimited. Leave it empty to keep the current value.`),
         field('Retention size', input('max_topic_size', {placeholder: size}), `Currently ${size}. Examples: 10 GiB, unlimited. Leave it empty to keep the current value.`),
-        h('p', {class: 'hint'}, 'The other settings cannot be changed after the topic has been created.'),
+        h('p', {class: 'hint'}, RETENTION_LIMITS, ' The other settings cannot be changed after the topic has been created.'),
       ],
       'Save',
       async (values) => {

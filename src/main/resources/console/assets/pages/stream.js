@@ -6,7 +6,7 @@ import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {go} from '../router.js';
 import {clustered, optionsOfTopics} from '../server.js';
-import {button, card, choice, confirmByName, dialog, empty, facts, field, form, heading, input, listByName, notice, pill, select} from '../ui.js';
+import {NOT_AN_ID, WITH_UNIT, button, card, choice, confirmByName, dialog, empty, facts, field, form, heading, input, listByName, notice, pill, select} from '../ui.js';
 import {OFFSET_POLICIES, POLICIES, STREAM_OPTIONS, TOPIC_OPTIONS, spaced} from '../words.js';
 
 const PARTITIONS_DEFAULT = 1;
@@ -108,7 +108,7 @@ async function createTopic(stream) {
   dialog('Create a topic', (close) =>
     form(
       [
-        field('Name', input('name', {required: true}), 'For example orders. You can change the name later, but not the durability: it is “replicated” unless you choose another under Options.'),
+        field('Name', input('name', {required: true, ...NOT_AN_ID}), 'For example orders. You can change the name later, but not the durability: it is “replicated” unless you choose another under Options.'),
         h(
           'details',
           {},
@@ -152,6 +152,6 @@ function optionField(option) {
   const name = `option.${option.key}`;
   const values = {bool: [['', 'No'], ['true', 'Yes']], partition_resize_policy: [['', 'Allowed (mutable)'], ['fixed', 'Not allowed (fixed)']]};
   const choices = values[option.key] ?? values[option.kind];
-  const control = choices ? select(name, choices, '') : input(name, {placeholder: words.placeholder ?? serverDefault(option)});
+  const control = choices ? select(name, choices, '') : input(name, {placeholder: words.placeholder ?? serverDefault(option), ...(option.key === 'message_expiry' && WITH_UNIT)});
   return field(words.label ?? spaced(option.key), control, words.hint ?? option.description);
 }

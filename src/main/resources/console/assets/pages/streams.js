@@ -6,7 +6,7 @@ import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {go} from '../router.js';
 import {clustered, optionsOfStreams} from '../server.js';
-import {button, dialog, empty, field, form, heading, input, listByName, notice, select} from '../ui.js';
+import {NOT_AN_ID, button, dialog, empty, field, form, heading, input, listByName, notice, select} from '../ui.js';
 import {STREAM_OPTIONS} from '../words.js';
 
 export async function streamsPage({signal}) {
@@ -42,7 +42,7 @@ async function createStream() {
   dialog('Create a stream', (close) =>
     form(
       [
-        field('Name', input('name', {required: true}), 'For example shop. It can be changed later.'),
+        field('Name', input('name', {required: true, ...NOT_AN_ID}), 'For example shop. It can be changed later.'),
         options.length > 0 && h('details', {}, h('summary', {}, 'Options'), options.map((o) => field(STREAM_OPTIONS[o.key]?.label ?? o.key, optionControl(o), STREAM_OPTIONS[o.key]?.hint ?? o.description))),
       ],
       'Create',

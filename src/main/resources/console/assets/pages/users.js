@@ -6,7 +6,7 @@ import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {chosen, permissionBoxes} from '../permissions.js';
 import {go} from '../router.js';
-import {button, dialog, errorBox, field, form, heading, input, listByName, notice, pill} from '../ui.js';
+import {NOT_AN_ID, button, dialog, errorBox, field, form, heading, input, listByName, notice, pill} from '../ui.js';
 
 export async function usersPage({signal}) {
   const tokens = h('a', {class: 'button', href: '#/tokens'}, 'Your tokens');
@@ -38,7 +38,7 @@ function createUser() {
   dialog('Create a user', (close) =>
     form(
       [
-        field('Name', input('username', {required: true}), '3 to 50 characters.'),
+        field('Name', input('username', {required: true, ...NOT_AN_ID}), '3 to 50 characters.'),
         field('Password', input('password', {required: true, type: 'password', autocomplete: 'new-password'}), '3 to 100 characters.'),
         permissionBoxes(),
       ],

@@ -78,6 +78,19 @@ class CommandsTest {
                 .contains("Can't connect to http://" + there + ": connection refused. Is the server running?");
     }
 
+    @Test
+    void whatTheServerWouldMisunderstandIsRefused(@TempDir Path directory) throws IOException {
+        assertThat(told("stream", "create", "123")).contains("read as an ID");
+        assertThat(told("topic", "create", "shop", "0")).contains("read as an ID");
+        assertThat(told("topic", "update", "shop", "orders", "--name", "7")).contains("read as an ID");
+        assertThat(told("topic", "update", "shop", "orders", "-c", "message_expiry=604800000"))
+                .contains("needs a unit");
+        String file = Files.writeString(directory.resolve("file"), "{\"global\": {\"read_topic\": true}}")
+                .toString();
+        assertThat(told("user", "create", "ada", "--new-password-file", file, "--permissions", file))
+                .contains("'read_topic'", "read_topics");
+    }
+
     /** What a call that is wrong says on standard error. */
     private static String told(String... arguments) {
         PrintStream before = System.err;

@@ -52,6 +52,7 @@ class CommandsIT {
         Path segment = new PartitionFiles(data, 0, 0, 0).newestSegment();
         PartitionFiles.flipBit(
                 segment, PartitionFiles.frames(segment).get(DAMAGED_FRAME).position() + 150);
+        theDamagedServer(data);
         boolean repaired = false;
         List<String> commands = documented();
         for (String name : List.of("verify", "verify -o json", "dump", "repair", "drill")) {
@@ -93,6 +94,17 @@ class CommandsIT {
             assertThat(refused.exitCode()).as(refused.output()).isEqualTo(1);
             assertThat(refused.output()).contains("in use").hasLineCount(1);
             server.kill();
+        }
+    }
+
+    private void theDamagedServer(Path data) {
+        try (ServerProcess server = ServerProcess.start(data)) {
+            String tail =
+                    "KEPTLOG_CLIENT_PASSWORD=%s java -jar target/keptlog.jar tail s t --no-follow --username %s --url %s"
+                            .formatted(Client.PASSWORD, Client.USERNAME, "http://127.0.0.1:" + server.port());
+            assertThat(run(tail).output())
+                    .containsOnlyOnce("PROBLEM")
+                    .contains("keptlog repair --keep-beyond --partition 0/0/0", "frame 1");
         }
     }
 

@@ -233,7 +233,7 @@ final class SegmentedLog implements PartitionLog {
         return new KeptlogException(
                         ErrorCode.PARTITION_DAMAGED,
                         "Partition " + ref() + " is damaged: messages from offset " + from + " to " + to
-                                + " (exclusive) cannot be read: " + reason + ".")
+                                + " (exclusive) cannot be read: " + reason + (reason.endsWith(".") ? "" : "."))
                 .with("from_offset", from)
                 .with("to_offset", to);
     }

@@ -106,8 +106,8 @@ final class TailVerdict {
         if (endOffset < checkpoint.endOffset()) {
             throw damage(
                     Found.INTERIOR_DAMAGE,
-                    "The log ends at offset " + endOffset + ", before its checkpoint at " + checkpoint.endOffset()
-                            + ".");
+                    "Messages up to offset " + (checkpoint.endOffset() - 1) + " were on disk, but offset " + endOffset
+                            + " is damaged or missing.");
         }
         long newest = checkpoint.newestSegmentBase();
         boolean there = segment.baseOffset() >= newest || later.stream().anyMatch(s -> s.baseOffset() == newest);

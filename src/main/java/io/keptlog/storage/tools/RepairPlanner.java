@@ -181,7 +181,12 @@ public final class RepairPlanner {
         }
 
         /** @param toOffset exclusive */
-        public record Lost(long fromOffset, long toOffset) {}
+        public record Lost(long fromOffset, long toOffset) {
+            /** For people, so with the last offset instead of the end. */
+            public String text() {
+                return toOffset - fromOffset == 1 ? Long.toString(fromOffset) : fromOffset + " to " + (toOffset - 1);
+            }
+        }
 
         public RepairPlan {
             kept = List.copyOf(kept);

@@ -136,10 +136,8 @@ public final class Repairer {
 
     private void report(RepairPlan plan, String backup) {
         List<Lost> lost = plan.lost();
-        String ranges = lost.stream()
-                .map(one -> one.fromOffset() + " to " + one.toOffset())
-                .collect(Collectors.joining(", "));
-        String what = lost.isEmpty() ? "No messages are lost." : "Lost offsets: " + ranges + " (end exclusive).";
+        String ranges = lost.stream().map(Lost::text).collect(Collectors.joining(", "));
+        String what = lost.isEmpty() ? "No messages are lost." : "Lost offsets: " + ranges + ".";
         reports.add(new RecoveryReport(
                 clock.instant(),
                 plan.spec().ref(),

@@ -38,6 +38,9 @@ class ConsoleWorkIT extends ConsoleFixture {
         logIn();
         browser.page("/streams");
         browser.button("Create stream");
+        browser.type("name", "12");
+        browser.button("dialog", "Create");
+        browser.awaitText("dialog [role=alert]", "read as an ID");
         browser.type("name", "taken");
         browser.button("dialog", "Create");
         browser.awaitText("dialog [role=alert]", "already exists");
@@ -68,6 +71,9 @@ class ConsoleWorkIT extends ConsoleFixture {
         logIn();
         browser.page(topic + "/settings");
         browser.button("Edit");
+        browser.type("message_expiry", "3");
+        browser.button("dialog", "Save");
+        browser.awaitText("dialog [role=alert]", "Add a unit");
         browser.type("message_expiry", "3 days");
         browser.button("dialog", "Save");
         browser.awaitText("main", "3 days");
@@ -196,6 +202,20 @@ class ConsoleWorkIT extends ConsoleFixture {
         browser.page(topic);
         browser.awaitText(".error", "Damaged.");
         assertThat(browser.all("tr.message")).hasSize(5);
+    }
+
+    @Test
+    void knownDamageIsShownAboveTheMessages() {
+        String topic = topicWith("warned", 1);
+        logIn();
+        browser.run(
+                """
+                const real = window.fetch;
+                window.fetch = async (url, options) => /topics.*durability/.test(url)
+                  ? Response.json({problems: ['Partition 0 is damaged.']}) : real(url, options);
+                """);
+        browser.page(topic);
+        browser.awaitText(".problems", "Partition 0 is damaged.");
     }
 
     @Test
