@@ -83,7 +83,8 @@ class CommandsIT {
         try (ServerProcess server = ServerProcess.start(data, "--keptlog.flush-age=1h")) {
             Client client = server.client();
             client.createStream("s");
-            client.createTopic("s", "t", 1, "persisted");
+            // The second partition keeps the server ready while the first is damaged.
+            client.createTopic("s", "t", 2, "persisted");
             for (int i = 0; i < FRAMES; i++) {
                 client.produce(TOPIC, 0, "frame " + i);
             }
