@@ -31,10 +31,18 @@ export function chosen(values, before = null) {
   return {global, streams: before?.streams ?? null};
 }
 
-/** In words: the global permissions, and the streams with further ones. */
+const granted = (place, rights) => {
+  const names = Object.keys(rights).filter((key) => rights[key] === true);
+  return names.length === 0 ? '' : `${place}: ${names.join(', ').replaceAll('_', ' ')}`;
+};
+
+/** In words: the global permissions, and those for single streams and topics. */
 export function inWords(permissions) {
   const everywhere = EVERYWHERE.filter(([key]) => permissions?.global?.[key] === true).map(([, title]) => title.toLowerCase());
-  const streams = Object.keys(permissions?.streams ?? {});
-  const parts = [everywhere.length === EVERYWHERE.length ? 'all' : everywhere.join(', '), streams.length > 0 ? `more for stream${streams.length === 1 ? '' : 's'} ${streams.join(', ')}` : ''];
+  const single = Object.entries(permissions?.streams ?? {}).flatMap(([id, stream]) => [
+    granted(`stream ${id}`, stream),
+    ...Object.entries(stream.topics ?? {}).map(([topic, rights]) => granted(`stream ${id}, topic ${topic}`, rights)),
+  ]);
+  const parts = [everywhere.length === EVERYWHERE.length ? 'all' : everywhere.join(', '), ...single];
   return parts.filter((p) => p !== '').join('; ') || 'none';
 }

@@ -17,7 +17,8 @@ const TABS = [
 /** Reads the topic and its stream. */
 export async function readTopic(params, signal) {
   const [stream, topic, inCluster] = await Promise.all([
-    get(path`/streams/${params.stream}`, {signal}),
+    // A user may be allowed to see a topic, but not its stream.
+    get(path`/streams/${params.stream}`, {signal}).catch((e) => (e.status === 403 ? {id: params.stream, name: params.stream} : Promise.reject(e))),
     get(path`/streams/${params.stream}/topics/${params.topic}`, {signal}),
     clustered(),
   ]);

@@ -70,6 +70,7 @@ final class ConsumeCommand extends ServerCommand {
             throw new Misuse("--batch must be between 1 and " + BATCH_MAX + ".");
         }
         StandardOutput.interruptWhenClosed();
+        topic.warnOfProblems(client);
         List<PartitionReader> readers = new ArrayList<>();
         for (int one : topic.partitions(client, options.partition)) {
             readers.add(new PartitionReader(client, topic.path(), one, options.persisted, start(client, one)));

@@ -56,7 +56,7 @@ final class ExplainCommand extends ServerCommand {
                 words(failure.path("verdict")),
                 risk.path("messages").asString(),
                 Output.size(risk.path("bytes").asLong()),
-                risk.path("messages").asLong(0) == 0
+                risk.path("age_millis").asLong(0) == 0
                         ? "-"
                         : Output.duration(risk.path("age_millis").asLong()));
     }

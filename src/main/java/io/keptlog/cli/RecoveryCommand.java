@@ -60,7 +60,9 @@ final class RecoveryCommand {
         try (ServerClient client = server.connect()) {
             JsonNode resolved = client.json(
                     "POST", "/recovery/" + id + "/resolve?delete_quarantined=" + deleteQuarantined, Map.of());
-            output.print(resolved, "Resolved report " + id + ".");
+            output.print(
+                    resolved,
+                    "Resolved report " + id + ". This repairs nothing: use 'keptlog verify' to check for damage.");
         }
     }
 }

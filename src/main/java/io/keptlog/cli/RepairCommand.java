@@ -143,6 +143,10 @@ final class RepairCommand implements Callable<Integer> {
             output.print(result("not_damaged"), "Partition " + spec.ref() + " is not damaged.");
             return DONE;
         }
+        String refusal = refusal(plan, root);
+        if (refusal != null) {
+            return Output.refuse(NOT_REPAIRED, refusal, REFUSED);
+        }
         output.print(result("would_repair", plan), "Would repair " + describe(plan));
         return DONE;
     }
@@ -166,7 +170,7 @@ final class RepairCommand implements Callable<Integer> {
                         result("not_damaged"), "Partition " + spec.ref() + " is not damaged; nothing was changed.");
                 return DONE;
             }
-            String refusal = refusal(plan, held);
+            String refusal = refusal(plan, held.root());
             if (refusal != null) {
                 return Output.refuse(NOT_REPAIRED, refusal, REFUSED);
             }
@@ -181,16 +185,15 @@ final class RepairCommand implements Callable<Integer> {
         }
     }
 
-    private @Nullable String refusal(RepairPlan plan, DataDirectory held) throws IOException {
-        if (!files.isDirectory(
-                PartitionPaths.inPlace(held.root(), plan.spec().ref()).directory())) {
+    private @Nullable String refusal(RepairPlan plan, Path root) throws IOException {
+        if (!files.isDirectory(PartitionPaths.inPlace(root, plan.spec().ref()).directory())) {
             return "its files are missing. Restore them from a backup, or delete the topic.";
         }
         if (plan.mode() == Mode.KEEP_BEYOND && !plan.keepsBeyond()) {
             return "there are no intact messages after the damage. Use --cut to end the log at offset "
                     + plan.endOffset() + ".";
         }
-        long free = files.usableBytes(held.root());
+        long free = files.usableBytes(root);
         long needed = plan.keptBytes() + SPARE_BYTES;
         return free >= needed
                 ? null
@@ -220,10 +223,14 @@ final class RepairCommand implements Callable<Integer> {
     }
 
     private static String describe(RepairPlan plan) {
-        String lost = plan.lost().stream().map(range -> range.text()).collect(Collectors.joining(", ", "offsets ", ""));
+        String lost = plan.lost().stream().map(range -> range.text()).collect(Collectors.joining(", ", "offset ", ""));
         return "partition " + plan.spec().ref() + ": " + plan.damage()
                 + "\nKept: " + Output.count(plan.keptMessages(), "message") + ", " + Output.size(plan.keptBytes())
                 + ".\nLost: " + (plan.lost().isEmpty() ? "nothing" : lost)
-                + ".\nThe next message gets offset " + plan.endOffset() + ".";
+                + ".\nThe next message gets offset " + plan.endOffset() + "."
+                + (plan.lost().stream().anyMatch(range -> range.toOffset() > plan.endOffset())
+                        ? "\nWarning: lost offsets are given to new messages. Reset consumers that remember offsets"
+                                + " themselves, or they will skip those messages."
+                        : "");
     }
 }

@@ -122,9 +122,11 @@ final class TopicCommand {
             @Parameters(paramLabel = "STREAM", description = "Name or ID of the stream.") String stream)
             throws IOException {
         try (ServerClient client = server.connect()) {
-            // The topics of a missing stream are an empty list. This request fails when the stream does not exist.
-            client.get(ServerClient.path("streams", stream));
             JsonNode all = client.get(ServerClient.path("streams", stream, "topics"));
+            if (all.isEmpty()) {
+                // The topics of a missing stream are an empty list. This request fails when the stream does not exist.
+                client.get(ServerClient.path("streams", stream));
+            }
             output.print(all, TOPICS, TopicCommand::row);
         }
     }

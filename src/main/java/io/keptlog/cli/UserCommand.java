@@ -32,8 +32,9 @@ final class UserCommand {
     private static final Table USERS = new Table("ID", "NAME", "STATUS");
     private static final String USER = "Name or ID of the user.";
     private static final String PERMISSIONS =
-            "JSON file such as {\"global\": {\"read_topics\": true, \"send_messages\": true}},"
-                    + " or the output of 'keptlog user show -o json'.";
+            "JSON file such as {\"global\": {\"read_streams\": true, \"send_messages\": true}},"
+                    + " or the output of 'keptlog user show -o json'. For one topic, by IDs:"
+                    + " {\"global\": {}, \"streams\": {\"0\": {\"topics\": {\"2\": {\"read_topic\": true}}}}}.";
 
     @Command(description = "Creates a user.")
     void create(
@@ -71,9 +72,9 @@ final class UserCommand {
             JsonNode permissions = content.has("permissions") ? content.path("permissions") : content;
             requireKnown(permissions, Permissions.class);
             requireKnown(permissions.path("global"), Permissions.GlobalPermissions.class);
-            for (JsonNode stream : permissions.path("streams")) {
+            for (JsonNode stream : byId(permissions, "streams")) {
                 requireKnown(stream, Permissions.StreamPermissions.class);
-                for (JsonNode topic : stream.path("topics")) {
+                for (JsonNode topic : byId(stream, "topics")) {
                     requireKnown(topic, Permissions.TopicPermissions.class);
                 }
             }
@@ -81,6 +82,16 @@ final class UserCommand {
         } catch (JacksonException e) {
             throw new IOException(file + " is not valid JSON.", e);
         }
+    }
+
+    private static JsonNode byId(JsonNode permissions, String member) throws ServerCommand.Misuse {
+        for (String key : permissions.path(member).propertyNames()) {
+            if (!key.matches("[0-9]+")) {
+                throw new ServerCommand.Misuse(
+                        "Permissions name " + member + " by ID. Replace '" + key + "' with its ID.");
+            }
+        }
+        return permissions.path(member);
     }
 
     /** The server ignores unknown members. */

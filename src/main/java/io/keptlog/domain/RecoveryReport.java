@@ -33,6 +33,12 @@ public record RecoveryReport(
         return acknowledgedPossible || action == Action.REFUSED;
     }
 
+    /** Whether this is about files that are still as they were found. Damage in a cluster has no position. */
+    public boolean needsRepair() {
+        return action == Action.REFUSED
+                || (action == Action.REPORTED && found == Found.INTERIOR_DAMAGE && fromPosition >= 0);
+    }
+
     public enum Found {
         TORN_TAIL,
         INTERIOR_DAMAGE,

@@ -57,17 +57,17 @@ public final class HealthService implements ExplainService.Problems {
                             .noneMatch(kept -> kept.report().detail().contains(fault.reason())))
                     .forEach(fault -> problems.add(partition + ": " + fault.reason()));
             open.forEach(kept -> problems.add(partition + ", recovery report " + kept.id() + ": "
-                    + kept.report().detail() + advice(kept.report())));
+                    + kept.report().detail() + advice(kept)));
         }
         return problems;
     }
 
-    private static String advice(RecoveryReport report) {
-        return report.action() == RecoveryReport.Action.REFUSED
-                ? " Later messages are not counted or served, but may be intact. If 'keptlog verify' confirms the damage,"
-                        + " stop the server and restore a backup, or run: keptlog repair --keep-beyond --partition "
-                        + report.partition()
-                : "";
+    private static String advice(RecoveryReport.KeptReport kept) {
+        return kept.report().needsRepair()
+                ? " Later messages may be intact. If 'keptlog verify' confirms the damage, stop the server and restore"
+                        + " a backup, or run: keptlog repair --keep-beyond --partition "
+                        + kept.report().partition() + " --data-dir DIR"
+                : " When you have dealt with it, run: keptlog recovery resolve " + kept.id();
     }
 
     /** Whether at least one partition accepts writes; true for a server that has no partitions yet. */

@@ -53,7 +53,7 @@ function report(r, streams, again) {
     {class: 'card report'},
     h('div', {class: 'report-head'}, h('h2', {}, `${spaced(r.found)}: ${spaced(r.action)}`), r.open ? pill('open', 'warn') : pill(r.resolved === null ? 'information' : 'resolved', 'plain')),
     h('p', {}, r.detail),
-    r.open && r.action === 'refused' && r.stream_id !== null && h('p', {}, 'Later messages may be intact. If ', h('code', {}, 'keptlog verify'), ' confirms the damage, stop the server and restore a backup, or run ', h('code', {}, `keptlog repair --keep-beyond --partition ${r.stream_id}/${r.topic_id}/${r.partition_id}`), '.'),
+    r.open && (r.action === 'refused' || (r.action === 'reported' && positions !== null)) && r.stream_id !== null && h('p', {}, 'Later messages may be intact. If ', h('code', {}, 'keptlog verify'), ' confirms the damage, stop the server and restore a backup, or run ', h('code', {}, `keptlog repair --keep-beyond --partition ${r.stream_id}/${r.topic_id}/${r.partition_id} --data-dir DIR`), '.'),
     facts([
       ['Where', place(r, streams)],
       ['When', format.isoTime(r.time)],
@@ -72,7 +72,7 @@ function resolve(r, again) {
   dialog('Mark as resolved', (close) =>
     form(
       [
-        h('p', {}, 'The report stays in the list, but health checks no longer mention it.'),
+        h('p', {}, 'This repairs nothing. The report stays in the list, but health checks no longer mention it.'),
         r.quarantine_file && h('label', {class: 'check'}, h('input', {type: 'checkbox', name: 'delete'}), 'Also delete the copy in the quarantine. This cannot be undone.'),
       ],
       'Mark as resolved',

@@ -10,6 +10,7 @@ import io.keptlog.system.harness.Shell;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
@@ -77,6 +78,12 @@ class CommandsIT {
         }
         assertThat(repaired).isTrue();
         theRepairedServer(data);
+
+        segment = new PartitionFiles(data, 0, 0, 0).newestSegment();
+        PartitionFiles.flipBit(segment, PartitionFiles.frames(segment).getLast().position() + 110);
+        String dryRun = "java -jar target/keptlog.jar repair --partition 0/0/0 --dry-run ";
+        assertThat(run(dryRun + "--keep-beyond").output()).contains("Use --cut");
+        assertThat(run(dryRun + "--cut").output()).contains("lost offsets are given to new messages");
     }
 
     private void aKilledServer(Path data) {
@@ -127,6 +134,7 @@ class CommandsIT {
                                     data.resolve(r.path("quarantine_file").asString()))
                             .isDirectoryContaining("glob:**.log"));
             client.get("/actuator/health").expect(200);
+            server.stop(Duration.ofSeconds(30));
         }
     }
 }

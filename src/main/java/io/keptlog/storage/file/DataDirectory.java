@@ -320,7 +320,8 @@ public final class DataDirectory implements AutoCloseable {
             Path root = directory.toAbsolutePath().normalize();
             var format = new FormatFile(files, root.resolve("format"));
             if (!files.exists(format.file)) {
-                throw new DataDirectoryException(root + " is not a data directory: it has no format file");
+                throw new DataDirectoryException(
+                        root + " is not a data directory: it has no format file. Check --data-dir.");
             }
             try {
                 format.read(root);

@@ -162,7 +162,7 @@ public final class Repairer {
         for (KeptReport kept : reports.kept()) {
             boolean ofThisLife = spec.ref().equals(kept.report().partition())
                     && kept.report().incarnation() == spec.incarnation();
-            if (ofThisLife && kept.isOpen() && kept.report().action() == Action.REFUSED) {
+            if (ofThisLife && kept.isOpen() && kept.report().needsRepair()) {
                 var unused = reports.resolve(kept.id(), clock.instant());
             }
         }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.RecoveryReport.Action;
 import io.keptlog.domain.RecoveryReport.KeptReport;
 import io.keptlog.domain.StoreObserver;
@@ -27,6 +28,7 @@ import io.keptlog.storage.tools.RepairPlanner.RepairPlan.Mode;
 import io.keptlog.storage.tools.Verifier.ProgressListener;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
@@ -190,13 +192,27 @@ class RepairerTest {
         try (StoreNode node = new StoreNode(machine, DATA)) {
             assertThat(node.store.find(spec.ref()).status().state()).isEqualTo(LogStatus.State.DAMAGED);
             assertThat(node.reports.kept()).filteredOn(KeptReport::isOpen).hasSize(1);
+            // As the background check reports it.
+            node.reports.add(new RecoveryReport(
+                    Instant.EPOCH,
+                    spec.ref(),
+                    spec.incarnation(),
+                    RecoveryReport.Found.INTERIOR_DAMAGE,
+                    Action.REPORTED,
+                    0,
+                    1,
+                    4096,
+                    -1,
+                    true,
+                    null,
+                    "Damaged."));
         }
         machine = machine.processKill();
         var unused = repair(machine, Mode.CUT);
         machine = machine.processKill();
         try (StoreNode node = new StoreNode(machine, DATA)) {
             assertThat(node.reports.kept())
-                    .filteredOn(kept -> kept.report().action() == Action.REFUSED)
+                    .filteredOn(kept -> kept.report().action() != Action.REPAIRED)
                     .noneMatch(KeptReport::isOpen);
             node.store.find(spec.ref()).append(io.keptlog.storage.TestBatches.batch(1, 10), Deadline.inMillis(10_000));
         }
