@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.history;
 
+import io.keptlog.domain.Deadline;
 import java.time.Duration;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
@@ -34,6 +35,11 @@ public final class SimulatedTime {
         Scheduler.Timer timer = Scheduler.current().timer(nanos, () -> LockSupport.unpark(self));
         LockSupport.park(blocker);
         timer.cancel();
+    }
+
+    /** The park of {@link Deadline#parkUntil} that a thread outside of the simulation would end. */
+    public static void park(Deadline deadline) {
+        parkNanos(deadline, deadline.remainingNanos());
     }
 
     static void sleepMillis(long millis) {

@@ -25,6 +25,7 @@ final class TimeRewriter extends ClassLoader {
     private static final Map<String, Boolean> CALLS = Map.ofEntries(
             Map.entry("java/util/concurrent/ThreadLocalRandom.nextLong()J", true),
             Map.entry("java/lang/System.nanoTime()J", false),
+            Map.entry("io/keptlog/domain/Deadline$Sleepers.park(Lio/keptlog/domain/Deadline;)V", false),
             Map.entry("java/util/concurrent/locks/LockSupport.parkNanos(Ljava/lang/Object;J)V", false),
             Map.entry("java/util/concurrent/locks/Condition.awaitNanos(J)J", true),
             Map.entry("java/util/concurrent/locks/ReentrantLock.tryLock(JLjava/util/concurrent/TimeUnit;)Z", true),
