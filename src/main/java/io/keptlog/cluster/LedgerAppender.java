@@ -590,7 +590,7 @@ final class LedgerAppender implements AddEntryCallback {
         return locked(() -> deadline.await(changed, () -> inFlight == 0));
     }
 
-    /** What all writers of one frame wait for. */
+    /** The bookies' answer for a frame, shared by all its writers. */
     private static final class Answer extends CompletableFuture<StoredFrame> {
         final AtomicBoolean seen = new AtomicBoolean();
     }
