@@ -230,7 +230,8 @@ final class Brokers {
         return best;
     }
 
-    private static long score(String partition, String broker) {
+    /** The broker with the highest score should own the partition. Brokers of all versions must agree on it. */
+    static long score(String partition, String broker) {
         var crc = new CRC32C();
         crc.update((broker + "/" + partition).getBytes(StandardCharsets.UTF_8));
         long z = crc.getValue() * 0x9E37_79B9_7F4A_7C15L;

@@ -25,7 +25,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.IntStream;
 import javax.net.ssl.SSLContext;
 import org.awaitility.Awaitility;
@@ -113,7 +112,18 @@ public final class LocalCluster implements AutoCloseable {
         return broker;
     }
 
-    /** Creates a stream with one topic. Returns its first partition. */
+    /** The incarnation decides which broker should own a partition. By chance alone, one broker could get all of a topic. */
+    private static long incarnation(PartitionRef ref) {
+        for (long incarnation = 1; ; incarnation++) {
+            String name = PartitionStorage.name(new PartitionSpec(ref, incarnation, PERSISTED));
+            boolean goesToFirst = Brokers.score(name, "first") > Brokers.score(name, "second");
+            if (goesToFirst == (ref.partitionId() % 2 == 0)) {
+                return incarnation;
+            }
+        }
+    }
+
+    /** Creates a stream with one topic, and returns its first partition. Of two brokers, "first" should own the even partitions and "second" the odd ones. */
     static PartitionRef createTopic(
             BookKeeperStore broker, int partitions, Map<String, String> streamOptions, LogOptions options) {
         int stream = broker.catalog()
@@ -136,8 +146,7 @@ public final class LocalCluster implements AutoCloseable {
                         options.preallocateSegments(),
                         Set.of()),
                 IntStream.range(0, partitions)
-                        .mapToObj(i -> new PartitionEntry(
-                                i, 1, ThreadLocalRandom.current().nextLong()))
+                        .mapToObj(i -> new PartitionEntry(i, 1, incarnation(new PartitionRef(stream, 0, i))))
                         .toList());
         List<PartitionSpec> specs = topic.partitions().stream()
                 .map(p -> new PartitionSpec(new PartitionRef(stream, 0, p.id()), p.incarnation(), options))

@@ -28,12 +28,16 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
 import org.apache.pulsar.metadata.api.MetadataStoreException;
 import org.apache.pulsar.metadata.api.extended.MetadataStoreExtended;
 import org.awaitility.Awaitility;
@@ -43,10 +47,12 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Which broker owns a partition, and how partitions move. */
-@Timeout(120)
+@Timeout(180)
 @Tag("long")
 class PartitionOwnershipTest {
     private static final int PARTITIONS = 8;
+    private static final Set<Integer> EVEN = Set.of(0, 2, 4, 6);
+    private static final Set<Integer> ODD = Set.of(1, 3, 5, 7);
 
     @TempDir
     Path directory;
@@ -91,30 +97,36 @@ class PartitionOwnershipTest {
             PartitionRef topic = createTopic(first, PARTITIONS, Map.of());
             appendToAll(first, topic);
             var stop = new AtomicBoolean();
+            var reads = new ArrayList<Future<?>>();
             try (var readers = Executors.newVirtualThreadPerTaskExecutor();
-                    BookKeeperStore second = cluster.openBroker("second");
-                    AutoCloseable stopping = () -> stop.set(true)) {
-                for (int p = 0; p < PARTITIONS; p++) {
-                    PartitionLog log = log(first, topic, p);
-                    readers.execute(() -> {
-                        while (!stop.get()) {
-                            assertThat(log.status().endOffset()).isEqualTo(1);
-                            LockSupport.parkNanos(1_000_000);
-                        }
-                    });
+                    BookKeeperStore second = cluster.openBroker("second")) {
+                try (AutoCloseable stopping = () -> stop.set(true)) {
+                    for (int p = 0; p < PARTITIONS; p++) {
+                        PartitionLog log = log(first, topic, p);
+                        reads.add(readers.submit(() -> {
+                            while (!stop.get()) {
+                                assertThat(log.status().endOffset()).isEqualTo(1);
+                                LockSupport.parkNanos(1_000_000);
+                            }
+                        }));
+                    }
+                    // On a busy machine, the second broker answers slowly and gets its share only after a minute.
+                    Awaitility.await("half of the partitions for each broker")
+                            .atMost(Duration.ofSeconds(100))
+                            .during(Duration.ofSeconds(2))
+                            .until(() -> List.of(owned(first), owned(second)), is(List.of(EVEN, ODD)));
                 }
-                Awaitility.await("the second broker's share")
-                        .atMost(Duration.ofSeconds(30))
-                        .until(() -> second.logs().all().size() >= 2);
-                Awaitility.await("one owner for each partition")
-                        .atMost(Duration.ofSeconds(20))
-                        .during(Duration.ofSeconds(2))
-                        .until(
-                                () -> first.logs().all().size()
-                                        + second.logs().all().size(),
-                                is(PARTITIONS));
+                for (Future<?> read : reads) {
+                    read.get();
+                }
             }
         }
+    }
+
+    private static Set<Integer> owned(BookKeeperStore broker) {
+        return broker.logs().all().stream()
+                .map(log -> log.spec().ref().partitionId())
+                .collect(Collectors.toSet());
     }
 
     @Test
