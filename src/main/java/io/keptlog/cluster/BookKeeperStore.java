@@ -255,6 +255,8 @@ public final class BookKeeperStore implements AutoCloseable {
             step.run();
         } catch (KeptlogException e) {
             LOG.debug("a step before the first real partition has failed: {}", e.reason());
+        } catch (RuntimeException e) {
+            LOG.warn("A step before the first real partition has failed; this broker takes its share anyway.", e);
         }
     }
 

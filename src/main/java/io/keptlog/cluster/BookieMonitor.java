@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster;
 
+import com.github.benmanes.caffeine.cache.Caffeine;
 import io.keptlog.domain.ClusterView.BookieView.BookieSignals;
 import io.keptlog.domain.ClusterView.BookieView.BookieSignals.Status;
 import io.keptlog.domain.ClusterView.BookieView.JournalSync;
@@ -15,6 +16,7 @@ import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -80,6 +82,12 @@ final class BookieMonitor implements AutoCloseable {
     private final Semaphore asking = new Semaphore(AT_ONCE);
     private final Map<String, BookieSignals> signals = new ConcurrentHashMap<>();
     private final Map<String, Configuration> configurations = new ConcurrentHashMap<>();
+    /** Long enough for BookKeeper to mark the ledgers of a bookie that has left. */
+    private final Set<String> recentlyLive = Collections.newSetFromMap(Caffeine.newBuilder()
+            .expireAfterWrite(Duration.ofMinutes(1))
+            .<String, Boolean>build()
+            .asMap());
+
     private volatile Map<String, Long> underReplicated = Map.of();
 
     /** @param oneDisk see {@link #journalSharesDisk} */
@@ -107,6 +115,7 @@ final class BookieMonitor implements AutoCloseable {
         client.bookies().latencies().nextWindow();
         Set<String> live = client.bookies().live(Deadline.inMillis(LIST_MILLIS));
         signals.keySet().retainAll(live);
+        recentlyLive.addAll(live);
         var all = live.stream()
                 .map(bookie -> CompletableFuture.runAsync(() -> ask(bookie), executor))
                 .toArray(CompletableFuture[]::new);
@@ -171,6 +180,11 @@ final class BookieMonitor implements AutoCloseable {
     /** The latest metrics of a registered bookie. */
     BookieSignals signals(String bookie) {
         return signals.getOrDefault(bookie, BookieSignals.of(Status.UNKNOWN));
+    }
+
+    /** The bookies that were registered in the last minute. */
+    Set<String> recentlyLive() {
+        return Set.copyOf(recentlyLive);
     }
 
     /** Bookie → number of ledgers that BookKeeper has marked because copies on this bookie are missing. */

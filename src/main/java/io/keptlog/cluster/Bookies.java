@@ -23,6 +23,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 import org.apache.bookkeeper.client.BKException;
 import org.apache.bookkeeper.client.BookKeeper;
@@ -53,7 +54,7 @@ final class Bookies {
     private final BookKeeper bookKeeper;
     private final BookieRacks racks;
     private final BookieLatencies latencies;
-    /** Bookies that {@link #dropStalled} has just disconnected. Long enough for every partition to start a ledger without them. */
+    /** Bookies that were just found to hold up writes. Long enough for every partition to start a ledger without them. */
     private final Set<String> stalled = Collections.newSetFromMap(Caffeine.newBuilder()
             .expireAfterWrite(Duration.ofSeconds(3))
             .<String, Boolean>build()
@@ -114,8 +115,7 @@ final class Bookies {
     void dropStalled() {
         for (String bookie : latencies.takeTimedOut()) {
             BookieId id = BookieId.parse(bookie);
-            bookKeeper.getClientCtx().getBookieWatcher().quarantineBookie(id);
-            stalled.add(bookie);
+            avoid(bookie);
             var connections = ((BookieClientImpl) bookKeeper.getClientCtx().getBookieClient()).lookupClient(id);
             if (connections != null) {
                 connections.disconnect(false);
@@ -123,7 +123,17 @@ final class Bookies {
         }
     }
 
-    /** Whether a bookie of the ensemble was just disconnected for holding up writes, and a new ledger can do without it. */
+    /** Keeps new ledgers away from a bookie that answers in time, but far more slowly than all others. Call this every so often. */
+    void avoidSlow() {
+        latencies.takeSlow().ifPresent(this::avoid);
+    }
+
+    private void avoid(String bookie) {
+        bookKeeper.getClientCtx().getBookieWatcher().quarantineBookie(BookieId.parse(bookie));
+        stalled.add(bookie);
+    }
+
+    /** Whether a bookie of the ensemble was just found to hold up writes, and a new ledger can do without it. */
     boolean canReplaceStalled(List<String> ensemble, QuorumPolicy policy, Set<String> writable) {
         return !Collections.disjoint(stalled, ensemble) && enough(policy, Sets.difference(writable, stalled));
     }
@@ -237,11 +247,30 @@ final class Bookies {
      * dropped. Thread-safe.
      */
     static final class BookieLatencies extends NullStatsLogger {
+        private static final long SLOW_NANOS = TimeUnit.SECONDS.toNanos(1);
+        private static final long QUICK_NANOS = SLOW_NANOS / 4;
+        /** One stall of the disk, or of this broker, makes many adds slow, but their answers arrive together. */
+        private static final long SLOW_FOR_NANOS = TimeUnit.SECONDS.toNanos(2);
+        /** An older answer says nothing about a bookie. */
+        private static final long RECENT_NANOS = TimeUnit.SECONDS.toNanos(5);
+
         private final Map<String, Adds> byBookie = new ConcurrentHashMap<>();
         private final Duration addTimeout;
+        private final LongSupplier nanoClock;
 
-        BookieLatencies(Duration addTimeout) {
+        BookieLatencies(Duration addTimeout, LongSupplier nanoClock) {
             this.addTimeout = addTimeout;
+            this.nanoClock = nanoClock;
+        }
+
+        /** The bookie whose adds have all been slow for a while, unless others are not quick either: then moving ledgers would only add to the load. */
+        Optional<String> takeSlow() {
+            List<Map.Entry<String, Adds>> behind = byBookie.entrySet().stream()
+                    .filter(bookie -> bookie.getValue().isBehind())
+                    .toList();
+            return behind.size() == 1 && behind.getFirst().getValue().takeSlow()
+                    ? Optional.of(behind.getFirst().getKey())
+                    : Optional.empty();
         }
 
         /** The bookies whose last add has timed out. Each time-out is returned once. */
@@ -298,8 +327,35 @@ final class Bookies {
             private final LongAdder count = new LongAdder();
             private volatile OptionalDouble meanMillis = OptionalDouble.empty();
 
+            // Guarded by this.
+            private long lastTookNanos;
+            private long lastAtNanos;
+            /** When the first of an unbroken series of slow adds was answered. */
+            private long slowSinceNanos;
+
             Adds(OpStatsLogger none) {
                 this.none = none;
+            }
+
+            private synchronized void answered(long tookNanos) {
+                long now = nanoClock.getAsLong();
+                if (lastTookNanos < SLOW_NANOS) {
+                    slowSinceNanos = now;
+                }
+                lastTookNanos = tookNanos;
+                lastAtNanos = now;
+            }
+
+            private synchronized boolean isBehind() {
+                return lastTookNanos > QUICK_NANOS && nanoClock.getAsLong() - lastAtNanos < RECENT_NANOS;
+            }
+
+            private synchronized boolean takeSlow() {
+                boolean slow = lastTookNanos >= SLOW_NANOS && lastAtNanos - slowSinceNanos >= SLOW_FOR_NANOS;
+                if (slow) {
+                    lastTookNanos = 0;
+                }
+                return slow;
             }
 
             private void nextWindow() {
@@ -319,6 +375,7 @@ final class Bookies {
             private void record(long time, TimeUnit unit) {
                 nanos.add(unit.toNanos(time));
                 count.increment();
+                answered(unit.toNanos(time));
             }
 
             @Override

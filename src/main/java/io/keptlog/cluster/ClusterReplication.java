@@ -124,6 +124,7 @@ final class ClusterReplication implements Replication {
         Map<String, JournalSync> journalSync = journalSync(live);
         Map<String, Set<Integer>> deciding = decidingBookies();
         var all = new TreeSet<>(live);
+        all.addAll(monitor.recentlyLive());
         all.addAll(underReplicated.keySet());
         return all.stream()
                 .map(bookie -> {

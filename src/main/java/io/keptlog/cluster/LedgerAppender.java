@@ -61,11 +61,17 @@ final class LedgerAppender implements AddEntryCallback {
     /** With fewer frames in flight, no batch waits for others. */
     static final int BUSY_FRAMES = 2;
 
+    /** An entry that takes longer shows that a bookie is holding the partition up. */
+    static final int LATE_MILLIS = 250;
+
     private final ManagedLedgerImpl ledger;
     private final AddInterceptor interceptor;
     private final LedgerReader reader;
     /** An entry counts until its last holder releases it: after the ack quorum has answered, the connection to a slow bookie may still hold it. */
     private final SharedBytes.Share pendingBytes;
+
+    /** One entry at a time is watched, and should be released by then. */
+    private volatile @Nullable Deadline watchedUntil;
 
     private final InstantSource clock;
     private final long incarnation;
@@ -135,7 +141,9 @@ final class LedgerAppender implements AddEntryCallback {
     }
 
     private void reserve(int bytes) {
-        if (!pendingBytes.tryTake(bytes)) {
+        Deadline until = watchedUntil;
+        boolean late = until != null && until.passed();
+        if (!(late ? pendingBytes.tryTakeSpare(bytes) : pendingBytes.tryTake(bytes))) {
             throw KeptlogException.retryable(
                     ErrorCode.SERVER_BUSY,
                     "The bookies are too slow: too many bytes are waiting to be written, " + pendingBytes.bytes()
@@ -144,13 +152,20 @@ final class LedgerAppender implements AddEntryCallback {
         }
     }
 
-    /** A buffer whose last release gives the reserved memory back. */
+    /** A buffer whose last release gives the reserved memory back. Call with the lock held. */
     private ByteBuf counted(byte[] entry, int reservedBytes) {
+        boolean watched = watchedUntil == null;
+        if (watched) {
+            watchedUntil = Deadline.inMillis(LATE_MILLIS);
+        }
         return new UnpooledHeapByteBuf(UnpooledByteBufAllocator.DEFAULT, entry, entry.length) {
             @Override
             protected void deallocate() {
                 super.deallocate();
                 pendingBytes.giveBack(reservedBytes);
+                if (watched) {
+                    watchedUntil = null;
+                }
             }
         };
     }

@@ -89,7 +89,7 @@ final class LedgerClient implements AutoCloseable {
         var racks = new BookieRacks(metadata, rackPolicy);
         racks.reload();
         racks.configure(conf);
-        var latencies = new BookieLatencies(Duration.ofSeconds(addTimeoutSeconds));
+        var latencies = new BookieLatencies(Duration.ofSeconds(addTimeoutSeconds), System::nanoTime);
         bookKeeper = BookKeeper.forConfig(conf).statsLogger(latencies).build();
         bookies = new Bookies(bookKeeper, racks, latencies);
         managedLedgers = new ManagedLedgers(metadata.store(), bookKeeper);

@@ -10,6 +10,7 @@ import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.catalog.CatalogState;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -98,7 +99,9 @@ final class OwnershipBalancer implements AutoCloseable {
             hasShare.complete(null);
         }
         CatalogState state = catalog.refresh();
+        client.bookies().avoidSlow();
         ownership.open().forEach(this::maintain);
+        ownership.releaseUnusedLocks();
         balance(state);
     }
 
@@ -141,6 +144,7 @@ final class OwnershipBalancer implements AutoCloseable {
         if (brokers.isPaused()) {
             return;
         }
+        var missing = new ArrayList<PartitionSpec>();
         var others = new ArrayList<OwnedPartition>();
         for (var stream : state.streams().values()) {
             for (var topic : stream.topics().values()) {
@@ -149,13 +153,16 @@ final class OwnershipBalancer implements AutoCloseable {
                             brokers.preferredOwner(PartitionStorage.name(spec)).equals(brokers.self());
                     OwnedPartition owned = ownership.find(spec);
                     if (share && !ownership.owns(spec)) {
-                        openInBackground(spec);
+                        missing.add(spec);
                     } else if (!share && owned != null) {
                         others.add(owned);
                     }
                 }
             }
         }
+        // So that partitions that cannot be opened don't use up every round.
+        Collections.shuffle(missing);
+        missing.forEach(this::openInBackground);
         if (!others.isEmpty() && brokers.unchangedNanos() > STABLE_NANOS && handingOver.compareAndSet(false, true)) {
             executor.execute(() -> handOver(others));
         }

@@ -68,6 +68,9 @@ final class PartitionOwnership implements LocalPartitions {
     /** Why partitions could not be opened, until an opening succeeds. */
     private final Map<PartitionSpec, String> damaged = new ConcurrentHashMap<>();
 
+    /** The partitions whose locks this broker may hold, by name. A lock stays when its partition is dropped or cannot be opened. */
+    private final Map<String, PartitionSpec> locked = new ConcurrentHashMap<>();
+
     private volatile boolean closed;
 
     PartitionOwnership(
@@ -187,7 +190,10 @@ final class PartitionOwnership implements LocalPartitions {
         if (!brokers.preferredOwner(name).equals(brokers.self()) && !brokers.holdsLock(name)) {
             throw ClusterErrors.notPrimary();
         }
+        // Before the request, whose answer may be lost.
+        locked.put(name, spec);
         if (!brokers.lock(name)) {
+            locked.remove(name);
             throw ClusterErrors.notPrimary();
         }
         try {
@@ -195,9 +201,33 @@ final class PartitionOwnership implements LocalPartitions {
             return new OwnedPartition(log, () -> storage.openOffsets(spec, catalog.policy(spec.ref())));
         } catch (KeptlogException e) {
             if (e.code() == ErrorCode.PARTITION_NOT_FOUND) {
-                brokers.unlock(name);
+                unlock(name, spec);
             }
             throw e;
+        }
+    }
+
+    private void unlock(String name, PartitionSpec spec) {
+        brokers.unlock(name);
+        locked.remove(name);
+        damaged.remove(spec);
+    }
+
+    /** Releases the locks of partitions that are not open here and belong to another broker's share, or are deleted. Nobody else could open them otherwise. */
+    void releaseUnusedLocks() {
+        locked.forEach((name, spec) -> {
+            if (!owned.contains(name)
+                    && !(exists(spec) && brokers.preferredOwner(name).equals(brokers.self()))) {
+                owned.whileClosed(name, () -> unlockIfPossible(name, spec), executor);
+            }
+        });
+    }
+
+    private void unlockIfPossible(String name, PartitionSpec spec) {
+        try {
+            unlock(name, spec);
+        } catch (KeptlogException e) {
+            LOG.debug("the lock of partition {} was not released: {}", spec.ref(), e.reason());
         }
     }
 
@@ -235,7 +265,7 @@ final class PartitionOwnership implements LocalPartitions {
                 () -> {
                     partition.drain(deadline);
                     partition.close();
-                    brokers.unlock(partition.name());
+                    unlock(partition.name(), partition.spec());
                 },
                 Runnable::run);
     }
@@ -609,6 +639,14 @@ final class PartitionOwnership implements LocalPartitions {
             CompletableFuture<OwnedPartition> leaving = leaving();
             if (byName.replace(name, now, leaving)) {
                 executor.execute(() -> finish(name, leaving, last));
+            }
+        }
+
+        /** Runs an action while nobody here can take the partition. Does nothing if it is open, or on its way in or out. */
+        void whileClosed(String name, Runnable action, Executor executor) {
+            CompletableFuture<OwnedPartition> leaving = leaving();
+            if (byName.putIfAbsent(name, leaving) == null) {
+                executor.execute(() -> finish(name, leaving, action));
             }
         }
 

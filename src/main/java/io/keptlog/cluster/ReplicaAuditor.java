@@ -143,6 +143,7 @@ final class ReplicaAuditor implements AutoCloseable {
         NavigableMap<Long, Long> entries = partition.log().entries();
         Set<String> live = client.bookies().live(Deadline.inMillis(LOOKUP_MILLIS));
         away.live(live);
+        repair.askOnly(live);
         LedgerLog log = partition.writableLog();
         Long open = log == null ? null : log.openLedger();
         audit.ledgers.keySet().retainAll(entries.keySet());

@@ -76,6 +76,12 @@ final class ReplicaRepair {
         this.bytesRead = bytesRead;
     }
 
+    /** From now on, asks only these bookies. One that has come back is asked at once, even if it did not answer before it left. */
+    void askOnly(Set<String> registered) {
+        copies.registered = registered;
+        copies.silent.keySet().retainAll(registered);
+    }
+
     /**
      * One copy of an entry.
      *
@@ -393,6 +399,8 @@ final class ReplicaRepair {
         private final ClientContext context;
         private final byte[] key;
         private final Map<String, Silence> silent = new ConcurrentHashMap<>();
+        /** Null if any bookie may be asked. */
+        private volatile @Nullable Set<String> registered;
 
         /** A bookie that does not answer is asked again only now and then, by one request. Otherwise, each entry would cost a time-out and a line in the log. */
         private record Silence(long untilNanos, long nanos) {
@@ -403,6 +411,10 @@ final class ReplicaRepair {
         }
 
         private boolean mayAsk(String bookie) {
+            Set<String> there = registered;
+            if (there != null && !there.contains(bookie)) {
+                return false;
+            }
             Silence silence = silent.get(bookie);
             if (silence == null) {
                 return true;

@@ -48,6 +48,15 @@ final class SharedBytes {
             }
         }
 
+        /** As {@link #tryTake}, but leaves half of the memory free. For partitions that may not give it back soon, however many they are. */
+        boolean tryTakeSpare(long more) {
+            synchronized (SharedBytes.this) {
+                boolean spare = bytes + more <= maxBytes / 2;
+                refused |= !spare;
+                return spare && tryTake(more);
+            }
+        }
+
         /** As {@link #tryTake}, but waits for room. Must not be called by a thread that holds bytes of the same purpose. */
         boolean take(long more, Deadline deadline) {
             synchronized (SharedBytes.this) {

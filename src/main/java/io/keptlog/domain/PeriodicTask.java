@@ -38,7 +38,8 @@ public final class PeriodicTask implements AutoCloseable {
                 round.run();
             } catch (KeptlogException e) {
                 LOG.warn("{} failed; next attempt in {} ms: {}", name, pause.toMillis(), e.reason());
-            } catch (RuntimeException e) {
+            } catch (RuntimeException | Error e) {
+                // Also after a lack of memory: leases and deadlines depend on these tasks.
                 LOG.warn("{} failed; next attempt in {} ms", name, pause.toMillis(), e);
             }
             rest(pause);

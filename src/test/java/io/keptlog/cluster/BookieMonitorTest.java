@@ -31,8 +31,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.apache.bookkeeper.conf.ServerConfiguration;
 import org.apache.bookkeeper.discover.BookieServiceInfo;
@@ -92,6 +94,22 @@ class BookieMonitorTest {
             assertThat(broker.replication().missingBookies()).containsExactly(Map.entry(ref.streamId(), 0));
             assertThat(broker.status().session()).isTrue();
             assertThat(broker.status().partitions()).isEqualTo(1);
+        }
+    }
+
+    @Test
+    void aBookieThatHasLeftIsShownAsAwayAlthoughNoLedgerIsMarked() throws Exception {
+        try (var cluster = new LocalCluster(directory, 2);
+                BookKeeperStore broker = cluster.openBroker("broker")) {
+            String id = cluster.bookies().getFirst().id();
+            Supplier<Status> status = () -> Optional.ofNullable(byId(broker).get(id))
+                    .map(bookie -> bookie.signals().status())
+                    .orElse(Status.UNKNOWN);
+            Awaitility.await().atMost(Duration.ofSeconds(30)).until(() -> status.get() == Status.UP);
+
+            cluster.bookies().getFirst().close();
+
+            Awaitility.await().atMost(Duration.ofSeconds(30)).until(() -> status.get() == Status.AWAY);
         }
     }
 

@@ -96,6 +96,9 @@ class HandoverBenchIT {
                 cluster.signal("broker-1", "TERM");
                 calm();
             });
+            assertThat(producers.answers.keySet())
+                    .as("each write is stored, or refused as not stored")
+                    .allMatch(answer -> answer.equals("201") || answer.startsWith("503"));
             back("broker-1", "8s");
         }
         if (EVENTS.contains("kill8")) {

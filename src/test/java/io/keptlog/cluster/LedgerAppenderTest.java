@@ -22,6 +22,7 @@ import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.SyncTarget;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.ProducerStates;
+import io.keptlog.system.harness.Await;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import java.time.Instant;
@@ -51,6 +52,9 @@ class LedgerAppenderTest {
     /** A writer reads the clock while it holds the appender's lock. */
     private volatile Runnable onClock = () -> {};
 
+    /** If not null, the entries that a slow bookie has not taken. */
+    private volatile List<ByteBuf> held;
+
     private final LedgerAppender appender = new LedgerAppender(
             ledger,
             interceptor,
@@ -70,6 +74,9 @@ class LedgerAppenderTest {
         when(ledger.getState()).thenReturn(ManagedLedgerImpl.State.LedgerOpened);
         doAnswer(call -> {
                     sent.add(StoredFrame.parse(ByteBufUtil.getBytes(call.getArgument(0)), StoredFrame.Place.NONE, 5));
+                    if (held != null) {
+                        held.add(call.<ByteBuf>getArgument(0).retain());
+                    }
                     return unanswered.add(call.getArgument(3));
                 })
                 .when(ledger)
@@ -146,6 +153,23 @@ class LedgerAppenderTest {
         var third = waiting(batch(1, 10).at(0));
         confirmAll();
         assertStored(0, 1, third);
+    }
+
+    @Test
+    void aPartitionThatABookieHoldsUpLeavesHalfOfTheMemoryToTheOthers() throws Exception {
+        assertThat(memory.share().tryTake(memory.maxBytes() / 2)).isTrue();
+        held = new CopyOnWriteArrayList<>();
+        var first = waiting(batch(1, 10));
+        confirmAll();
+        assertStored(0, 1, first);
+        Await.pause(LedgerAppender.LATE_MILLIS + 1);
+
+        refused(ErrorCode.SERVER_BUSY, () -> appender.append(batch(1, 10), soon(), place -> null, frame -> {}));
+
+        held.forEach(ByteBuf::release);
+        var second = waiting(batch(1, 10));
+        confirmAll();
+        assertStored(1, 2, second);
     }
 
     @Test

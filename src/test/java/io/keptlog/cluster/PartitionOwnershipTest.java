@@ -123,6 +123,24 @@ class PartitionOwnershipTest {
         }
     }
 
+    @Test
+    void aClosedPartitionGoesToTheBrokerWhoseShareItIsWithoutAnyRequest() throws Exception {
+        try (var cluster = new LocalCluster(directory, 2);
+                BookKeeperStore first = cluster.openBroker("first")) {
+            appendToAll(first, createTopic(first, PARTITIONS, Map.of()));
+            try (BookKeeperStore second = cluster.openBroker("second")) {
+                Awaitility.await("the first one knows the second one")
+                        .until(() -> first.replication().brokers().size() == 2);
+                // Before the hand-over, which waits until the set of brokers is stable.
+                first.ownership().open().forEach(first.ownership()::drop);
+
+                Awaitility.await("half of the partitions for each broker")
+                        .atMost(Duration.ofSeconds(100))
+                        .until(() -> List.of(owned(first), owned(second)), is(List.of(EVEN, ODD)));
+            }
+        }
+    }
+
     private static Set<Integer> owned(BookKeeperStore broker) {
         return broker.logs().all().stream()
                 .map(log -> log.spec().ref().partitionId())

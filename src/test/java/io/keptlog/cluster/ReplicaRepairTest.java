@@ -4,6 +4,7 @@ package io.keptlog.cluster;
 import static io.keptlog.storage.TestLogs.refused;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.collect.Sets;
 import io.keptlog.cluster.ClusterReplication.DecommissionCheck;
 import io.keptlog.cluster.PartitionOwnership.OwnedPartition;
 import io.keptlog.domain.ClusterView.DecommissionReport;
@@ -33,6 +34,7 @@ import java.time.InstantSource;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.apache.bookkeeper.client.BookKeeper;
@@ -227,6 +229,25 @@ class ReplicaRepairTest {
         assertThat(range.fromOffset()).isLessThanOrEqualTo(5);
         assertThat(range.toOffset()).isEqualTo(12);
         assertRestored(byAuditor, range.fromOffset(), 12, range.messages());
+    }
+
+    @Test
+    void aBookieIsNotAskedWhileItIsAwayAndAtOnceWhenItIsBack() throws Exception {
+        try (LedgerLog log = broker.create(spec, new QuorumPolicy(3, 3, 3))) {
+            append(log, "on all ", 5);
+        }
+        Set<String> all = broker.client.bookies().live(deadline());
+        String away = cluster.bookies().get(1).id();
+        cluster.bookies().get(1).close();
+        assertThat(missing()).isNotEmpty();
+
+        repair.askOnly(Sets.difference(all, Set.of(away)));
+        cluster.restart(1);
+        broker.awaitWritableBookies(3);
+        assertThat(missing().getFirst().lacking()).isEqualTo(Map.of(away, CopyState.UNREACHABLE));
+
+        repair.askOnly(all);
+        assertThat(missing()).isEmpty();
     }
 
     /** A recovery replaces a missing bookie only from the entries on that it recovers. */

@@ -27,6 +27,8 @@ class SharedSecretsTest {
     /** ZooKeeper is in this mode by default, and then does not allow passwords. */
     private static final String FIPS = "zookeeper.fips-mode";
 
+    private static final String LOGIN_REQUIRED = "zookeeper.sessionRequireClientSASLAuth";
+
     @TempDir
     Path directory;
 
@@ -58,6 +60,7 @@ class SharedSecretsTest {
         Configuration.setConfiguration(null);
         System.clearProperty(PROVIDER);
         System.clearProperty(FIPS);
+        System.clearProperty(LOGIN_REQUIRED);
         System.clearProperty(ZKClientConfig.ENABLE_CLIENT_SASL_KEY);
         ProviderRegistry.reset();
     }
@@ -84,6 +87,21 @@ class SharedSecretsTest {
                 assertThatThrownBy(() -> plain.delete("/keptlog/secrets/jwt", -1))
                         .isInstanceOf(KeeperException.NoAuthException.class);
             }
+        }
+    }
+
+    @Test
+    void aBrokerWorksWithAServerThatRefusesSessionsWithoutALogin() throws Exception {
+        server.close();
+        System.setProperty(LOGIN_REQUIRED, "true");
+        server = new LocalZooKeeper(directory.resolve("strict"), "127.0.0.1", 0);
+        try (ClusterMetadata broker = connect(true)) {
+            assertThat(broker.secrets().get("jwt")).hasSize(32);
+        }
+        System.setProperty(ZKClientConfig.ENABLE_CLIENT_SASL_KEY, "false");
+        try (var plain = new ZooKeeper("127.0.0.1:" + server.port(), 10_000, event -> {})) {
+            assertThatThrownBy(() -> plain.getChildren("/keptlog", false))
+                    .isInstanceOf(KeeperException.SessionClosedRequireAuthException.class);
         }
     }
 

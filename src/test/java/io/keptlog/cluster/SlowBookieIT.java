@@ -3,8 +3,10 @@ package io.keptlog.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
+import io.keptlog.system.harness.Strace;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -23,16 +25,21 @@ import java.util.concurrent.locks.LockSupport;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Freezes one bookie under load while the others are enough for every acknowledgement (Qa below Qw). The entries that it has not answered must not fill the broker's
  * memory. Use {@code -Dfrozen.seconds=60} for a longer run.
  */
 @Tag("long")
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Timeout(value = 600, unit = TimeUnit.SECONDS)
 class SlowBookieIT {
     private static final int SECONDS = Integer.getInteger("frozen.seconds", 15);
@@ -68,6 +75,43 @@ class SlowBookieIT {
     @Test
     void aFrozenBookieOfTwoFillsOnlyTheBudget() throws Exception {
         freezeOne("two", Map.of("ensemble_size", "2", "write_quorum", "2", "ack_quorum", "1"));
+    }
+
+    /** It answers before an add times out, so BookKeeper's client sees no reason to replace it. Runs first, while no bookie is being avoided. */
+    @Test
+    @Tag("root")
+    @Order(1)
+    void aBookieWithAVerySlowDiskIsReplaced() {
+        Strace.assume();
+        String topic = cluster.createTopic("slow", Map.of(), 1, "replicated");
+        String bookie = firstBookieOf(topic);
+        String[] slowSyncs = {"-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:delay_enter=1200000"};
+        try (Strace strace = Strace.attach(cluster.pids.get(nameOf(bookie)), directory, slowSyncs)) {
+            long began = System.nanoTime();
+            // One write at a time, so that none waits for two syncs.
+            Await.until("a ledger without the slow bookie", Duration.ofSeconds(40), () -> {
+                broker.produce(topic, 0, "waits");
+                JsonNode ledgers =
+                        broker.get(topic + "/partitions/0/replication").at("/ledgers");
+                return !ledgers.get(ledgers.size() - 1).toString().contains(bookie);
+            });
+            System.out.println("the slow bookie was replaced after " + (System.nanoTime() - began) / 1_000_000 + " ms");
+        }
+    }
+
+    private static String firstBookieOf(String topic) {
+        Awaitility.await("all bookies are registered")
+                .atMost(Duration.ofSeconds(90))
+                .until(() -> broker.tryProduce(topic, 0, List.of("first")).status() == 201);
+        return broker.get(topic + "/partitions/0/replication").text("/ledgers/0/ensembles/0/bookies/0");
+    }
+
+    private static String nameOf(String bookie) {
+        return cluster.bookies.entrySet().stream()
+                .filter(e -> e.getValue().equals(bookie))
+                .findFirst()
+                .orElseThrow()
+                .getKey();
     }
 
     /** Producers without pauses, and the answers that they got. */
@@ -123,15 +167,8 @@ class SlowBookieIT {
 
     private static void freezeOne(String stream, Map<String, String> policy) throws Exception {
         String topic = cluster.createTopic(stream, policy, 1, "replicated");
-        Awaitility.await("all bookies are registered")
-                .atMost(Duration.ofSeconds(90))
-                .until(() -> broker.tryProduce(topic, 0, List.of("first")).status() == 201);
-        String bookie = broker.get(topic + "/partitions/0/replication").text("/ledgers/0/ensembles/0/bookies/0");
-        String name = cluster.bookies.entrySet().stream()
-                .filter(e -> e.getValue().equals(bookie))
-                .findFirst()
-                .orElseThrow()
-                .getKey();
+        String bookie = firstBookieOf(topic);
+        String name = nameOf(bookie);
         String other = topicWithout(bookie, stream);
         try (var load = new Load(topic)) {
             awaitStored(load, 400);

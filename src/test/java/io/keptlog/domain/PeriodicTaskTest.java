@@ -5,16 +5,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
 import java.util.concurrent.Semaphore;
-import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class PeriodicTaskTest {
     private static final Duration NEVER = Duration.ofDays(1);
 
-    @Test
-    void eachCallStartsARoundAlsoAfterAFailure() {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void eachCallStartsARoundAlsoAfterAFailure(boolean error) {
         var rounds = new Semaphore(0);
         Runnable round = () -> {
             rounds.release();
+            if (error) {
+                throw new OutOfMemoryError("each time");
+            }
             throw new IllegalStateException("each time");
         };
         var task = new PeriodicTask("test", NEVER, round);

@@ -32,6 +32,7 @@ import io.keptlog.storage.PartitionLog.SealedSegment;
 import java.lang.foreign.MemorySegment;
 import java.util.List;
 import java.util.Map;
+import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.type.TypeReference;
 import tools.jackson.databind.DeserializationFeature;
@@ -82,8 +83,17 @@ final class PeerCodec {
         return request.build();
     }
 
+    /** @throws KeptlogException TRANSIENT_NOT_ACCEPTED: the records don't match their checksum */
     static MessageBatch batch(AppendRequest request) {
         byte[] records = request.getRecords().toByteArray();
+        var crc = new CRC32C();
+        crc.update(records);
+        if ((int) crc.getValue() != request.getRecordsCrc()) {
+            throw KeptlogException.retryable(
+                    ErrorCode.TRANSIENT_NOT_ACCEPTED,
+                    "The batch was damaged on its way between two brokers; nothing was stored.",
+                    1);
+        }
         Producer producer = request.getProducer();
         return new MessageBatch(
                 records,

@@ -37,13 +37,17 @@ public final class Strace implements AutoCloseable {
      * @param options for example {@code -e trace=fdatasync}
      */
     public static Strace attach(ServerProcess server, Path directory, String... options) {
+        return attach(server.pid(), directory, options);
+    }
+
+    public static Strace attach(long pid, Path directory, String... options) {
         assume();
         try {
             Path trace = Files.createTempFile(directory, "strace", ".txt");
             Path messages = Files.createTempFile(directory, "strace", ".err");
             List<String> command = new ArrayList<>(List.of("strace", "-f", "-o", trace.toString()));
             command.addAll(List.of(options));
-            command.addAll(List.of("-p", Long.toString(server.pid())));
+            command.addAll(List.of("-p", Long.toString(pid)));
             Process process = new ProcessBuilder(command)
                     .redirectErrorStream(true)
                     .redirectOutput(messages.toFile())
