@@ -1055,7 +1055,8 @@ paths:
       - Streams
   /streams/{stream_id}/topics:
     get:
-      description: Needs read_topics.
+      description: "Needs read_topics. As in Iggy, the list is empty if the stream\
+        \ does not exist."
       operationId: listTopics
       parameters:
       - example: orders
@@ -3682,7 +3683,8 @@ components:
       - name
     CreateTopic:
       type: object
-      description: A new topic. Unknown members are ignored; unknown options are refused.
+      description: "A new topic. Unknown options are refused, and so are options outside\
+        \ of 'options' that are not listed here. Other unknown members are ignored."
       properties:
         compression_algorithm:
           type:

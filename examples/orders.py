@@ -75,4 +75,10 @@ def ship():
              {"Content-Type": "application/json"})
 
 
-{"order": order, "ship": ship}[sys.argv[1]](*sys.argv[2:])
+if len(sys.argv) == 3 and sys.argv[1] == "order":
+    order(sys.argv[2])
+elif sys.argv[1:] == ["ship"]:
+    ship()
+else:
+    print(f"Usage: {sys.argv[0]} order TEXT | ship", file=sys.stderr)
+    sys.exit(2)

@@ -18,7 +18,7 @@ const TABS = [
 export async function readTopic(params, signal) {
   const [stream, topic, inCluster] = await Promise.all([
     // A user may be allowed to see a topic, but not its stream.
-    get(path`/streams/${params.stream}`, {signal}).catch((e) => (e.status === 403 ? {id: params.stream, name: params.stream} : Promise.reject(e))),
+    get(path`/streams/${params.stream}`, {signal}).catch((e) => (e.status === 403 ? {id: params.stream, name: params.stream, hidden: true} : Promise.reject(e))),
     get(path`/streams/${params.stream}/topics/${params.topic}`, {signal}),
     clustered(),
   ]);
@@ -33,10 +33,7 @@ export function topicFrame({stream, topic, inCluster, at}, tab, content) {
     'div',
     {},
     heading(topic.name, {
-      crumbs: [
-        ['Streams', '#/streams'],
-        [stream.name, `#/streams/${stream.id}`],
-      ],
+      crumbs: [['Streams', '#/streams'], ...(stream.hidden ? [] : [[stream.name, `#/streams/${stream.id}`]])],
     }),
     h('p', {class: 'note'}, pill(level, level === 'persisted' ? 'good' : 'plain'), ' ', POLICIES[level]?.short ?? ''),
     tab !== '/durability' && problems(at),

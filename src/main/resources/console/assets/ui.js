@@ -123,7 +123,7 @@ export function choice(legend, name, options, value) {
 }
 
 /** What went wrong, in the server's words. */
-export function errorBox(error) {
+export function errorBox(error, fieldName = error.field) {
   const hint = {
     504: 'It is not known whether the request succeeded.',
     503: 'Nothing was stored. You can try again.',
@@ -135,7 +135,7 @@ export function errorBox(error) {
     'div',
     {class: 'error', role: 'alert'},
     icon(ICONS.warn),
-    h('div', {}, h('p', {}, error.message, h('span', {class: 'quiet'}, code)), error.field && error.status !== 404 && h('p', {class: 'quiet'}, `Field: ${error.field}`), hint && h('p', {class: 'quiet'}, hint)),
+    h('div', {}, h('p', {}, error.message, h('span', {class: 'quiet'}, code)), error.field && error.status !== 404 && h('p', {class: 'quiet'}, `Field: ${fieldName}`), hint && h('p', {class: 'quiet'}, hint)),
   );
 }
 
@@ -166,7 +166,8 @@ export function form(fields, submitText, submit, {extra = [], kind = 'primary', 
     try {
       await submit(Object.fromEntries(new FormData(element)), element);
     } catch (e) {
-      fill(problem, errorBox(e));
+      const control = element.elements.namedItem(e.field) ?? element.elements.namedItem(`option.${e.field}`);
+      fill(problem, errorBox(e, control?.labels?.[0]?.textContent));
       problem.scrollIntoView({block: 'nearest'});
     } finally {
       send.ariaDisabled = null;

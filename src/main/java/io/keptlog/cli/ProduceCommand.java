@@ -86,6 +86,12 @@ final class ProduceCommand extends ServerCommand {
 
     @Override
     protected void run(ServerClient client) throws IOException, InterruptedException {
+        if (files.equals(List.of(Path.of("-")))) {
+            files = List.of();
+        }
+        if (!ack.equals("replicated") && !ack.equals("none")) {
+            throw nothingSent("--ack must be replicated or none. To wait for fsync, use --persisted");
+        }
         if (partition != null && key != null) {
             throw nothingSent("use either --partition or --key, not both");
         }
@@ -151,23 +157,34 @@ final class ProduceCommand extends ServerCommand {
 
     private void sendAll(Producer producer, Progress bar) throws IOException, InterruptedException {
         if (files.isEmpty()) {
-            sendLines(producer, System.in, bar);
+            sendLines(producer, System.in, "the input", bar);
         }
         for (Path file : files) {
             try (InputStream in = input(() -> Files.newInputStream(file))) {
                 if (whole) {
                     send(producer, input(in::readAllBytes), 1, bar);
                 } else {
-                    sendLines(producer, in, bar);
+                    sendLines(producer, in, file.toString(), bar);
                 }
             }
         }
     }
 
-    private void sendLines(Producer producer, InputStream in, Progress bar) throws IOException, InterruptedException {
+    private void sendLines(Producer producer, InputStream in, String source, Progress bar)
+            throws IOException, InterruptedException {
+        long before = producer.sent();
         var chunks = new LineChunks(in, Limits.PAYLOAD_MAX_BYTES);
-        for (var chunk = input(chunks::next); chunk.lines() > 0; chunk = input(chunks::next)) {
-            send(producer, chunk.bytes(), chunk.lines(), bar);
+        try {
+            for (var chunk = input(chunks::next); chunk.lines() > 0; chunk = input(chunks::next)) {
+                send(producer, chunk.bytes(), chunk.lines(), bar);
+            }
+        } catch (ServerRefused e) {
+            String problem = e.problemOfALine();
+            if (problem == null) {
+                throw e;
+            }
+            throw new UncheckedIOException(
+                    "Line " + (producer.sent() - before + 1) + " of " + source + " was refused. " + problem, e);
         }
     }
 
@@ -345,7 +362,7 @@ final class ProduceCommand extends ServerCommand {
 
         private void grow() throws IOException {
             if (held.length >= lineMaxBytes) {
-                throw new IOException("a line is longer than " + lineMaxBytes + " bytes");
+                throw new IOException("a line is longer than " + lineMaxBytes + " bytes, which no server accepts");
             }
             held = Arrays.copyOf(held, Math.min(lineMaxBytes, held.length * 2));
         }

@@ -306,6 +306,13 @@ final class ServerClient implements AutoCloseable {
             return body.path("stored_lines").asLong(0);
         }
 
+        /** Why the line after the stored ones was refused, without its number in this request; null for other errors. */
+        @Nullable
+        String problemOfALine() {
+            String field = body.path("field").asString("");
+            return field.startsWith("lines[") ? body.path("reason").asString("").replace(field + ": ", "") : null;
+        }
+
         @Override
         public String getMessage() {
             String code = body.path("code").asString("");

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.net.URI;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Iterator;
 import java.util.List;
@@ -32,6 +33,37 @@ final class SharedOptions {
     static void requireName(@Nullable String name) throws ServerCommand.Misuse {
         if (name != null && name.matches("[0-9]+")) {
             throw new ServerCommand.Misuse("The name '" + name + "' would be read as an ID. Add a letter to it.");
+        }
+    }
+
+    /**
+     * Refuses a number that is the ID of one thing and the name of another. Call it before a deletion.
+     *
+     * @param list the path that lists things of this kind
+     * @param nameMember of the list's elements
+     */
+    static void requireUnambiguous(ServerClient client, String list, String nameMember, String given)
+            throws IOException {
+        if (!given.matches("[0-9]{1,9}")) {
+            return;
+        }
+        JsonNode all;
+        try {
+            all = client.get(list);
+        } catch (ServerClient.ServerRefused e) {
+            // This user may be allowed to delete the one without seeing the others.
+            if (e.status() == HttpURLConnection.HTTP_FORBIDDEN) {
+                return;
+            }
+            throw e;
+        }
+        for (JsonNode one : all) {
+            long id = one.path("id").asLong();
+            if (one.path(nameMember).asString().equals(given) && id != Long.parseLong(given)) {
+                throw new ServerCommand.Misuse("Nothing was deleted, because " + given
+                        + " would be read as an ID, but it is also a name. For the one with this name, use its ID, "
+                        + id + ". For the one with this ID, use its name.");
+            }
         }
     }
 
@@ -156,7 +188,10 @@ final class SharedOptions {
                     url().toString(), username, absolute(passwordFile), absolute(tokenFile), absolute(caFile));
         }
 
-        private static @Nullable Path absolute(@Nullable Path file) {
+        private static @Nullable Path absolute(@Nullable Path file) throws IOException {
+            if (file != null && !Files.exists(file)) {
+                throw new NoSuchFileException(file.toString());
+            }
             return file == null ? null : file.toAbsolutePath().normalize();
         }
 
@@ -318,6 +353,11 @@ final class SharedOptions {
 
         String path() {
             return ServerClient.path("streams", stream, "topics", topic);
+        }
+
+        void requireUnambiguous(ServerClient client) throws IOException {
+            SharedOptions.requireUnambiguous(client, "/streams", "name", stream);
+            SharedOptions.requireUnambiguous(client, streamPath() + "/topics", "name", topic);
         }
 
         /** The given partition, or all partitions of the topic when it is null. */

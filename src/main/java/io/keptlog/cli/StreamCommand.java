@@ -95,6 +95,7 @@ final class StreamCommand {
                 throw new ServerCommand.Misuse(
                         "Nothing was deleted. Add --yes to delete stream " + stream + " and all its messages.");
             }
+            SharedOptions.requireUnambiguous(client, "/streams", "name", stream);
             client.delete(ServerClient.path("streams", stream));
             output.printDone("deleted", stream, "Deleted stream " + stream + ".");
         }

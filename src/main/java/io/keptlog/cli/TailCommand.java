@@ -8,6 +8,7 @@ import io.keptlog.cli.ServerClient.ServerRefused;
 import io.keptlog.cli.SharedOptions.ServerCommand;
 import io.keptlog.cli.SharedOptions.TopicName;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
 import java.time.temporal.ChronoUnit;
@@ -50,7 +51,8 @@ final class TailCommand extends ServerCommand {
     @Option(
             names = "--from",
             paramLabel = "WHERE",
-            description = "Where to begin instead: first, an offset, or a time such as 2026-11-30T16:00:00Z.")
+            description =
+                    "Where to begin instead: first, an offset, a time such as 2026-11-30T16:00:00Z, or an age such as 15m (s, m, h or d).")
     private @Nullable String from;
 
     @Option(names = "--no-follow", description = "Exit after the last existing message.")
@@ -107,10 +109,18 @@ final class TailCommand extends ServerCommand {
             return "kind=offset&value=" + from;
         }
         try {
-            return "kind=timestamp&value=" + ChronoUnit.MICROS.between(Instant.EPOCH, Instant.parse(from));
+            return "kind=timestamp&value=" + ChronoUnit.MICROS.between(Instant.EPOCH, time(from));
         } catch (DateTimeParseException e) {
-            throw new Misuse("--from must be first, an offset, or a time such as 2026-11-30T16:00:00Z.");
+            throw new Misuse(
+                    "--from must be first, an offset, a time such as 2026-11-30T16:00:00Z, or an age such as 15m.");
         }
+    }
+
+    private static Instant time(String text) {
+        if (!text.matches("\\d{1,4}[smhd]")) {
+            return Instant.parse(text);
+        }
+        return Instant.now().minus(Duration.parse((text.endsWith("d") ? "P" : "PT") + text));
     }
 
     /** Prints one partition. Returns true when --count is reached, false at the end of the partition. */
@@ -119,6 +129,8 @@ final class TailCommand extends ServerCommand {
         var backoff = new Backoff();
         boolean first = from == null;
         boolean away = false;
+        // A reply is limited in size, so the first may end before the newest message.
+        long newest = Long.MAX_VALUE;
         while (true) {
             try {
                 JsonNode reply =
@@ -133,7 +145,10 @@ final class TailCommand extends ServerCommand {
                 if (show(reply, left, first)) {
                     return true;
                 }
-                if (noFollow && (empty || first)) {
+                if (first) {
+                    newest = reply.path("current_offset").asLong();
+                }
+                if (noFollow && (empty || reader.next() > newest)) {
                     return false;
                 }
                 first = false;

@@ -209,6 +209,9 @@ final class TopicCommand {
         try (ServerClient client = server.connect()) {
             JsonNode found = client.get(topic.path() + "/consumers");
             output.print(found, CONSUMERS.text(found.path("consumers"), TopicCommand::consumer));
+            if (!output.isJson() && !found.path("consumers").isEmpty()) {
+                output.note("A consumer is listed only for the partitions in which it has stored an offset.");
+            }
             if (found.path("more").asBoolean(false)) {
                 output.note("There are more consumers than the server lists.");
             }
@@ -301,6 +304,7 @@ final class TopicCommand {
                 throw new ServerCommand.Misuse(
                         "Nothing was deleted. Add --yes to delete topic " + topic + " and all its messages.");
             }
+            topic.requireUnambiguous(client);
             client.delete(topic.path());
             output.printDone("deleted", topic.toString(), "Deleted topic " + topic + ".");
         }

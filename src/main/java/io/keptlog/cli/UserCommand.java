@@ -182,6 +182,7 @@ final class UserCommand {
                     "Nothing was deleted. Add --yes to delete user " + user + " and its tokens.");
         }
         try (ServerClient client = server.connect()) {
+            SharedOptions.requireUnambiguous(client, "/users", "username", user);
             client.delete(ServerClient.path("users", user));
             output.printDone("deleted", user, "Deleted user " + user + ".");
         }

@@ -159,6 +159,7 @@ class PollHandler {
     // --- what the request says ---
 
     private static PollRequest pollRequest(HttpServletRequest request, Topic at, int countMax) {
+        Misplaced.refuseInPoll(request);
         String consumerKind = request.getParameter("consumer_kind");
         if (consumerKind != null && !consumerKind.equals("consumer")) {
             throw new KeptlogException(

@@ -71,6 +71,7 @@ class StreamController {
     @PostMapping
     StreamDetailsReply createStream(@Valid @RequestBody StreamRequest request, HttpServletResponse response) {
         access.createStream();
+        Misplaced.refuseInCreation(request.others(), CatalogService.STREAM_OPTION_KEYS);
         StreamView created = catalog.createStream(request.name(), OptionText.texts(request.options()));
         warn(new Identifier.Numeric(created.entry().id()), response);
         return details(created);
@@ -174,7 +175,8 @@ class StreamController {
     public record StreamRequest(
             @NotNull @Schema(description = "1 to 255 bytes of UTF-8, without control characters.", example = "orders")
                     String name,
-            @Schema(example = "{}") @Nullable Map<String, @NotNull OptionText> options) {}
+            @Schema(example = "{}") @Nullable Map<String, @NotNull OptionText> options,
+            @Schema(hidden = true) @JsonAnySetter @Nullable Map<String, @Nullable Object> others) {}
 
     @Schema(
             description = "Changes, each a member of its own: the name, and in a cluster the options of GET"

@@ -14,6 +14,7 @@ import io.keptlog.http.WireValues.OptionText;
 import io.keptlog.http.WireValues.U64;
 import io.keptlog.service.CatalogService;
 import io.keptlog.service.CatalogService.TopicView;
+import io.keptlog.service.TopicOption.OptionSpec;
 import io.keptlog.service.TopicOption.OptionValue;
 import io.keptlog.service.TopicOption.TopicSettings;
 import io.swagger.v3.oas.annotations.Operation;
@@ -28,6 +29,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpStatus;
 import org.springframework.web.bind.annotation.DeleteMapping;
@@ -53,7 +55,9 @@ class TopicController {
         this.resources = resources;
     }
 
-    @Operation(summary = "List the topics of a stream", description = "Needs read_topics.")
+    @Operation(
+            summary = "List the topics of a stream",
+            description = "Needs read_topics. As in Iggy, the list is empty if the stream does not exist.")
     @GetMapping
     List<TopicReply> listTopics(@PathVariable("stream_id") String stream) {
         Identifier id = resources.stream(stream, AccessControl::readTopics);
@@ -68,6 +72,13 @@ class TopicController {
     @PostMapping
     TopicDetailsReply createTopic(@PathVariable("stream_id") String stream, @Valid @RequestBody CreateTopic request) {
         Identifier id = resources.stream(stream, AccessControl::createTopic);
+        // Older clients always send replication_factor beside the options.
+        Misplaced.refuseInCreation(
+                request.others(),
+                catalog.options("topic").stream()
+                        .map(OptionSpec::key)
+                        .filter(key -> !key.equals("replication_factor"))
+                        .collect(Collectors.toSet()));
         return TopicDetailsReply.of(catalog.createTopic(
                 id, request.name(), Objects.requireNonNullElse(request.partitionsCount(), 1L), request.settings()));
     }
@@ -112,7 +123,9 @@ class TopicController {
         catalog.purgeTopic(at.stream(), at.topic());
     }
 
-    @Schema(description = "A new topic. Unknown members are ignored; unknown options are refused.")
+    @Schema(
+            description =
+                    "A new topic. Unknown options are refused, and so are options outside of 'options' that are not listed here. Other unknown members are ignored.")
     public record CreateTopic(
             @NotNull @Schema(description = "1 to 255 bytes of UTF-8, without control characters.", example = "events")
                     String name,
@@ -133,7 +146,8 @@ class TopicController {
                                             + " above.",
                             example = "{\"durability\": \"persisted\", \"segment_size\": \"128 MiB\"}")
                     @Nullable
-                    Map<String, @NotNull OptionText> options) {
+                    Map<String, @NotNull OptionText> options,
+            @Schema(hidden = true) @JsonAnySetter @Nullable Map<String, @Nullable Object> others) {
         public TopicSettings settings() {
             Map<String, String> members = new HashMap<>();
             if (compressionAlgorithm != null) {

@@ -83,7 +83,7 @@ class UserController {
             access.readUsers();
         }
         if (user == null) {
-            throw new KeptlogException(ErrorCode.NOT_FOUND, "This user does not exist.", FIELD);
+            throw absent(ErrorCode.NOT_FOUND, text);
         }
         return UserDetails.of(user);
     }
@@ -135,7 +135,7 @@ class UserController {
             access.manageUsers();
         }
         if (user == null) {
-            throw absent();
+            throw absent(ErrorCode.RESOURCE_NOT_FOUND, text);
         }
         Caller.Session session = own ? caller.session() : null;
         UserService allowed = own ? users : users.provided(access.changing(user.id()));
@@ -172,13 +172,13 @@ class UserController {
     private UserEntry require(String text) {
         UserEntry user = find(text);
         if (user == null) {
-            throw absent();
+            throw absent(ErrorCode.RESOURCE_NOT_FOUND, text);
         }
         return user;
     }
 
-    private static KeptlogException absent() {
-        return new KeptlogException(ErrorCode.RESOURCE_NOT_FOUND, "This user does not exist.", FIELD);
+    private static KeptlogException absent(ErrorCode code, String user) {
+        return new KeptlogException(code, "User '" + user + "' does not exist.", FIELD);
     }
 
     private static void requireNoOptions(@Nullable Map<String, OptionText> options) {

@@ -42,6 +42,13 @@ import org.jspecify.annotations.Nullable;
  * NOT_FOUND.
  */
 public final class CatalogService {
+    /** Also on a single node, which refuses them. */
+    public static final Set<String> STREAM_OPTION_KEYS = Set.of(
+            StreamOptions.ENSEMBLE_SIZE,
+            StreamOptions.WRITE_QUORUM,
+            StreamOptions.ACK_QUORUM,
+            StreamOptions.GUARANTEE_WRITE_QUORUM);
+
     /** The id of a stream or topic that does not exist. */
     public static final int ABSENT = -1;
 
@@ -112,7 +119,7 @@ public final class CatalogService {
         StreamEntry other = state.findStream(new Identifier.Name(name));
         if (other != null && other.id() != ownId) {
             throw new KeptlogException(
-                    ErrorCode.STREAM_NAME_ALREADY_EXISTS, "Stream with name \"" + name + "\" already exists.", "name");
+                    ErrorCode.STREAM_NAME_ALREADY_EXISTS, "A stream named '" + name + "' already exists.", "name");
         }
     }
 
@@ -177,7 +184,7 @@ public final class CatalogService {
         if (other != null && other.id() != ownId) {
             throw new KeptlogException(
                     ErrorCode.TOPIC_NAME_ALREADY_EXISTS,
-                    "Topic with name \"" + name + "\" already exists in this stream.",
+                    "A topic named '" + name + "' already exists in this stream.",
                     "name");
         }
     }

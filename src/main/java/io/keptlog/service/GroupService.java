@@ -56,7 +56,7 @@ public final class GroupService {
             if (entry.groups().values().stream().anyMatch(g -> g.name().equals(name))) {
                 throw new KeptlogException(
                         ErrorCode.CONSUMER_GROUP_NAME_ALREADY_EXISTS,
-                        "Consumer group with name \"" + name + "\" already exists in this topic.",
+                        "A consumer group named '" + name + "' already exists in this topic.",
                         "name");
             }
             if (entry.groups().size() >= Limits.GROUPS_PER_TOPIC_MAX) {

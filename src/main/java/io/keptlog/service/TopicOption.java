@@ -255,8 +255,8 @@ public enum TopicOption {
         if (Long.compareUnsigned(options.maxTopicSizeBytes(), options.segmentSizeBytes()) < 0) {
             throw new KeptlogException(
                     ErrorCode.INVALID_TOPIC_SIZE,
-                    "max_topic_size must be at least segment_size, which is " + options.segmentSizeBytes() + "; got "
-                            + options.maxTopicSizeBytes() + ".",
+                    "max_topic_size must be at least segment_size, which is " + options.segmentSizeBytes()
+                            + " bytes; got " + options.maxTopicSizeBytes() + ".",
                     MAX_TOPIC_SIZE.key);
         }
         return options;

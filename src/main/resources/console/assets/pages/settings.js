@@ -94,7 +94,7 @@ function edit({topic, at}, again) {
       [
         field('Name', input('name', {required: true, ...NOT_AN_ID, value: topic.name})),
         field('Retention time', input('message_expiry', {placeholder: time, ...WITH_UNIT}), `Currently ${time}. Examples: 7 days, 12 hours, unlimited. Leave it empty to keep the current value.`),
-        field('Retention size', input('max_topic_size', {placeholder: size}), `Currently ${size}. Examples: 10 GiB, unlimited. Leave it empty to keep the current value.`),
+        field('Retention size', input('max_topic_size', {placeholder: size}), `Currently ${size}. At least one segment, which is ${format.bytes(topic.options.segment_size.value)}. Examples: 10 GiB, unlimited. Leave it empty to keep the current value.`),
         h('p', {class: 'hint'}, RETENTION_LIMITS, ' The other settings cannot be changed after the topic has been created.'),
       ],
       'Save',

@@ -9,8 +9,21 @@ import {clustered, optionsOfStreams} from '../server.js';
 import {NOT_AN_ID, button, dialog, empty, field, form, heading, input, listByName, notice, select} from '../ui.js';
 import {STREAM_OPTIONS} from '../words.js';
 
+/** Each takes a request. */
+const OWN_PLACES_MAX = 200;
+
 export async function streamsPage({signal}) {
-  const streams = await get('/streams', {signal});
+  let streams;
+  try {
+    streams = await get('/streams', {signal});
+  } catch (e) {
+    const own = e.status === 403 ? await ownPlaces(signal) : [];
+    if (own.length === 0) {
+      throw e;
+    }
+    const list = listByName('Streams and topics', [['Name', (p) => h('a', {class: 'strong', href: `#${p.at}`}, p.name)], ['Kind', (p) => p.kind]], own);
+    return {title: 'Streams', node: h('div', {}, heading('Streams', {note: 'You may not list all streams. These are the streams and topics that you may see.'}), list)};
+  }
   const create = () => button('Create stream', createStream, {kind: 'primary', picture: ICONS.plus});
   const list =
     streams.length === 0
@@ -28,6 +41,18 @@ export async function streamsPage({signal}) {
           streams,
         );
   return {title: 'Streams', node: h('div', {}, heading('Streams', {actions: streams.length > 0 ? [create()] : []}), list)};
+}
+
+/** The streams and topics that this user's permissions name, and that the server shows them. */
+async function ownPlaces(signal) {
+  const {permissions} = await get('/users/me', {signal});
+  const named = Object.entries(permissions?.streams ?? {}).flatMap(([stream, {topics}]) => [
+    {at: `/streams/${stream}`, kind: 'Stream'},
+    ...Object.keys(topics ?? {}).map((topic) => ({at: `/streams/${stream}/topics/${topic}`, kind: `Topic in stream ${stream}`})),
+  ]);
+  const hidden = (e) => (e.status === 403 || e.status === 404 ? [] : Promise.reject(e));
+  const found = await Promise.all(named.slice(0, OWN_PLACES_MAX).map((place) => get(place.at, {signal}).then(({name}) => [{...place, name}], hidden)));
+  return found.flat();
 }
 
 function optionControl(option) {

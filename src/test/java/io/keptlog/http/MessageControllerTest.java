@@ -93,6 +93,16 @@ class MessageControllerTest {
         send(strict, Client.JSON, Client.batch(0, "a"), asked, "replicated").refused(400);
     }
 
+    @ParameterizedTest
+    @CsvSource({"durability, Keptlog-Durability", "partition_id, Keptlog-Partition", "key, Keptlog-Key"})
+    void aSettingInTheQueryOfAProduceIsRefusedWithItsHeader(String parameter, String header) {
+        String topic = root.newTopic(1);
+        Reply refused = root.send("POST", topic + "/messages?" + parameter + "=0", "a", "Content-Type", Client.BYTES)
+                .refused(400);
+        assertThat(refused.text("/reason")).contains(header);
+        assertThat(root.readAll(topic, 0)).isEmpty();
+    }
+
     @Test
     void olderClientsFlushByPath() {
         String topic = root.newTopic(1);
@@ -410,6 +420,8 @@ class MessageControllerTest {
         "auto_commit=perhaps, 3",
         "visibility=none, 3",
         "consumer_kind=consumer_group, 3",
+        "offset=3, 3",
+        "partition=2, 3",
         "value=-1, 4",
         "count=1e3, 4",
         "partition_id=4294967296, 4",

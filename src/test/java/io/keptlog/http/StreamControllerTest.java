@@ -97,6 +97,9 @@ class StreamControllerTest {
         assertThat(refused.text("/reason")).contains("ensemble_size", "keptlog.cluster.metadata-uri");
         root.post("/streams", "{'name': 'quorum', 'options': {'color': 'red'}}")
                 .refused(400, 4041, "unsupported_option_key");
+        root.post("/streams", "{'name': 'quorum', 'ack_quorum': 3}")
+                .refused(400)
+                .has("/field", "ack_quorum");
         root.get("/streams/quorum").refused(404, 404, "not_found");
     }
 

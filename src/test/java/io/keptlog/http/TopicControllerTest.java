@@ -95,6 +95,15 @@ class TopicControllerTest {
                 .expect(200);
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"durability", "consumer_offset_durability", "enforce_fsync", "option", "partitions"})
+    void aSettingInTheWrongPlaceIsRefusedAndNothingIsCreated(String member) {
+        root.post(topics, "{'name': 't', '%s': 'persisted'}", member)
+                .refused(400)
+                .has("/field", member);
+        root.get(topics + "/t").expect(404);
+    }
+
     @Test
     void allEffectiveOptionsAreListedWithWhetherTheyWereNamed() {
         create("t", 1, "durability", "replicated", "segment_size", "128 MiB", "message_expiry", "7 days")

@@ -8,6 +8,7 @@ import io.keptlog.system.harness.ServerProcess;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -43,6 +44,38 @@ class FollowingCommandsIT {
                 }
             }
         }
+    }
+
+    @Test
+    void commandsLeaveOutNoMessageAndSayWhichLineOrNameIsTheProblem(@TempDir Path directory) throws Exception {
+        try (ServerProcess server = ServerProcess.start(directory.resolve("data"))) {
+            Client client = server.client();
+            client.createStream("shop");
+            client.createTopic("shop", "big", 1, "replicated");
+            // More than one reply can hold.
+            String large = ("x".repeat(1_900_000) + "\n").repeat(10);
+            Path lines = Files.writeString(directory.resolve("lines"), large + "newest\n" + "x".repeat(2_100_000));
+
+            assertThat(refusal(server, "produce shop big " + lines)).contains("Line 12 of " + lines + " was refused");
+            for (String start : List.of("-n 11", "--from 5m")) {
+                Process tail = start(server, "tail shop big --no-follow " + start);
+                assertThat(tail.inputReader().lines().map(line -> line.substring(0, 6)))
+                        .hasSize(11)
+                        .endsWith("newest");
+            }
+
+            client.createStream("0");
+            assertThat(refusal(server, "stream delete 0 --yes")).contains("use its ID, 1");
+            assertThat(refusal(server, "topic delete 0 big --yes")).contains("Nothing was deleted");
+            client.get(Client.topic("shop", "big")).expect(200);
+        }
+    }
+
+    private static String refusal(ServerProcess server, String arguments) throws Exception {
+        Process command = start(server, arguments);
+        String errors = new String(command.getErrorStream().readAllBytes(), StandardCharsets.UTF_8);
+        assertThat(command.waitFor()).as(errors).isPositive();
+        return errors;
     }
 
     private static Process start(ServerProcess server, String arguments) throws IOException {

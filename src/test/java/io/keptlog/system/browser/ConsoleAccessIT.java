@@ -112,4 +112,20 @@ class ConsoleAccessIT extends ConsoleFixture {
         browser.find("main a", "Your tokens").click();
         browser.awaitText("main", "No tokens");
     }
+
+    @Test
+    void aUserWhoMaySeeOneTopicFindsIt() {
+        String[] path = topicWith("only-this", 1).split("/");
+        client.post(
+                        "/users",
+                        "{'username': 'narrow', 'password': 'a password', 'permissions': {'global': {}, 'streams':"
+                                + " {'%s': {'topics': {'%s': {'read_topic': true, 'poll_messages': true}}}}}}",
+                        path[2],
+                        path[4])
+                .expect(200);
+        browser.logIn("narrow", "a password");
+        browser.find("main a", "Go to streams").click();
+        browser.find("main a", "only-this").click();
+        browser.awaitText("table", "message 0");
+    }
 }

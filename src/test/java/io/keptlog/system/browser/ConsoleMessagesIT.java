@@ -126,6 +126,17 @@ class ConsoleMessagesIT extends ConsoleFixture {
     }
 
     @Test
+    void jsonIsFoundAsItIsShownAndWithEscapedCharacters() {
+        String topic = topicWith("escaped", 1);
+        client.produce(topic, 0, "{\"name\":\"M\\u00fcller\"}", "{\"name\":\"Müller\"}");
+        logIn();
+        browser.page(topic);
+        browser.type("search", "\"name\": \"müller");
+        browser.button("Search");
+        browser.awaitText("main [role=status]", "2 found.");
+    }
+
+    @Test
     void timesAreReadAsTheConsoleAndOtherProgramsWriteThem() {
         String read = "const format = await import('/assets/format.js'); return String(format.microsOf(arguments[0]))";
         assertThat(List.of(

@@ -45,7 +45,7 @@ class ConsoleWorkIT extends ConsoleFixture {
         browser.button("dialog", "Create");
         browser.awaitText("dialog [role=alert]", "already exists");
         browser.awaitText("dialog [role=alert]", "stream_name_already_exists");
-        browser.awaitText("dialog [role=alert]", "Field: name");
+        browser.awaitText("dialog [role=alert]", "Field: Name");
         browser.button("dialog", "Cancel");
         browser.page("/streams/4000000");
         browser.find("h1", "Stream not found");
