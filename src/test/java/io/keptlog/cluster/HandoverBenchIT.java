@@ -94,6 +94,7 @@ class HandoverBenchIT {
         if (EVENTS.contains("term")) {
             report("SIGTERM", () -> {
                 cluster.signal("broker-1", "TERM");
+                awaitEnd("broker-1");
                 calm();
             });
             assertThat(producers.answers.keySet())
