@@ -377,6 +377,11 @@ def follow():
         # The cluster goes on: partitions move and get new ledgers, and the bookies delete ledgers that the backup names.
         brokers[0].stop()
         write_everywhere(2)
+        # Only messages that all consumers have read can be deleted.
+        for one in call(TOPIC + "/consumers")["consumers"]:
+            if one["partition_id"] == 0:
+                caught_up = {"consumer_id": one["consumer_id"], "partition_id": 0, "offset": one["current_offset"]}
+                call(TOPIC + "/consumer-offsets", json.dumps(caught_up).encode(), method="PUT")
         call(TOPIC + "/partitions/0?segments_count=1", method="DELETE")
         deleted = backed_up - stored()
         assert deleted

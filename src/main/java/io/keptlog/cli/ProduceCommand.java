@@ -22,6 +22,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -160,9 +161,9 @@ final class ProduceCommand extends ServerCommand {
             sendLines(producer, System.in, "the input", bar);
         }
         for (Path file : files) {
-            try (InputStream in = input(() -> Files.newInputStream(file))) {
+            try (InputStream in = input(file.toString(), () -> Files.newInputStream(file))) {
                 if (whole) {
-                    send(producer, input(in::readAllBytes), 1, bar);
+                    send(producer, input(file.toString(), in::readAllBytes), 1, bar);
                 } else {
                     sendLines(producer, in, file.toString(), bar);
                 }
@@ -174,8 +175,10 @@ final class ProduceCommand extends ServerCommand {
             throws IOException, InterruptedException {
         long before = producer.sent();
         var chunks = new LineChunks(in, Limits.PAYLOAD_MAX_BYTES);
+        Supplier<LineChunks.Chunk> next =
+                () -> input("line " + (producer.sent() - before + 1) + " of " + source, chunks::next);
         try {
-            for (var chunk = input(chunks::next); chunk.lines() > 0; chunk = input(chunks::next)) {
+            for (var chunk = next.get(); chunk.lines() > 0; chunk = next.get()) {
                 send(producer, chunk.bytes(), chunk.lines(), bar);
             }
         } catch (ServerRefused e) {
@@ -193,11 +196,11 @@ final class ProduceCommand extends ServerCommand {
     }
 
     /** Runs a read of the input, so that its failure is not taken for a failure of the connection. */
-    private static <T> T input(Read<T> read) {
+    private static <T> T input(String what, Read<T> read) {
         try {
             return read.run();
         } catch (IOException e) {
-            throw new UncheckedIOException("Can't read the input: " + e.getMessage(), e);
+            throw new UncheckedIOException("Can't read " + what + ": " + e.getMessage(), e);
         }
     }
 
@@ -362,7 +365,7 @@ final class ProduceCommand extends ServerCommand {
 
         private void grow() throws IOException {
             if (held.length >= lineMaxBytes) {
-                throw new IOException("a line is longer than " + lineMaxBytes + " bytes, which no server accepts");
+                throw new IOException("it is longer than " + lineMaxBytes + " bytes, which no server accepts");
             }
             held = Arrays.copyOf(held, Math.min(lineMaxBytes, held.length * 2));
         }

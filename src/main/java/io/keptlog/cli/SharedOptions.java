@@ -37,7 +37,7 @@ final class SharedOptions {
     }
 
     /**
-     * Refuses a number that is the ID of one thing and the name of another. Call it before a deletion.
+     * Refuses a number that is the ID of one thing and the name of another. Call it before a change that cannot be undone.
      *
      * @param list the path that lists things of this kind
      * @param nameMember of the list's elements
@@ -60,7 +60,7 @@ final class SharedOptions {
         for (JsonNode one : all) {
             long id = one.path("id").asLong();
             if (one.path(nameMember).asString().equals(given) && id != Long.parseLong(given)) {
-                throw new ServerCommand.Misuse("Nothing was deleted, because " + given
+                throw new ServerCommand.Misuse("Nothing was changed, because " + given
                         + " would be read as an ID, but it is also a name. For the one with this name, use its ID, "
                         + id + ". For the one with this ID, use its name.");
             }

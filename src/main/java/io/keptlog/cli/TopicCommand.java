@@ -264,6 +264,7 @@ final class TopicCommand {
             throw new ServerCommand.Misuse("Nothing to change. Use --name, --option or --reset.");
         }
         try (ServerClient client = server.connect()) {
+            topic.requireUnambiguous(client);
             client.json("PUT", topic.path(), changes);
             output.printDone("updated", topic.toString(), "Updated topic " + topic + ".");
         }

@@ -164,6 +164,7 @@ final class UserCommand {
             @Parameters(paramLabel = "FILE", description = PERMISSIONS) Path permissions)
             throws IOException, InterruptedException {
         try (ServerClient client = server.connect()) {
+            SharedOptions.requireUnambiguous(client, "/users", "username", user);
             client.json(
                     "PUT", ServerClient.path("users", user, "permissions"), Map.of("permissions", json(permissions)));
             output.printDone("updated", user, "Changed the permissions of user " + user + ".");

@@ -4,62 +4,74 @@ package io.keptlog.http;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import jakarta.servlet.http.HttpServletRequest;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Refuses settings that are in the wrong place. Other unknown members and query parameters are ignored, as Iggy's clients expect. But somebody who sends one
- * of these would get less durability than they asked for, or other messages, without noticing.
+ * Refuses settings that are misspelled or in the wrong place. Other unknown members and query parameters are ignored, as Iggy's clients expect. But somebody
+ * who sends one of these would get less durability than they asked for, or the messages of another partition or consumer, without noticing.
+ *
+ * @param advice what to send instead, by the wrong name
  */
-final class Misplaced {
-    private static final Map<String, String> CREATION = Map.of(
+record Misplaced(Map<String, String> advice) {
+    private static final String PARTITIONING = "Use 'partitioning' in a JSON body, or the header ";
+
+    static final Misplaced NEW_STREAM = new Misplaced(Map.of("option", "Use 'options'."))
+            .and(
+                    Set.of(
+                            "durability",
+                            "consumer_offset_durability",
+                            "enforce_fsync",
+                            "partitions",
+                            "partitions_count"),
+                    "This is a setting of a topic, not of a stream.");
+    static final Misplaced NEW_TOPIC = new Misplaced(Map.of(
             "option", "Use 'options'.",
             "partitions", "Use 'partitions_count'.",
-            "enforce_fsync", "Use \"options\": {\"durability\": \"persisted\"}.");
-    private static final String PARTITIONING = "Use 'partitioning' in a JSON body, or the header ";
-    private static final Map<String, String> PRODUCE = Map.of(
-            "durability", "Use the header Keptlog-Durability.",
-            "partition", PARTITIONING + "Keptlog-Partition.",
-            "partition_id", PARTITIONING + "Keptlog-Partition.",
-            "key", PARTITIONING + "Keptlog-Key.");
-    private static final Map<String, String> POLL = Map.of(
-            "partition", "Use partition_id.",
-            "offset", "Use kind=offset&value=N.",
-            "timestamp", "Use kind=timestamp&value=MICROSECONDS.");
+            "enforce_fsync", "Use \"options\": {\"durability\": \"persisted\"}."));
+    static final Misplaced PRODUCE = new Misplaced(Map.of("durability", "Use the header Keptlog-Durability."))
+            .and(Set.of("partition", "partition_id"), PARTITIONING + "Keptlog-Partition.")
+            .and(Set.of("key"), PARTITIONING + "Keptlog-Key.");
+    static final Misplaced OFFSET = new Misplaced(Map.of())
+            .and(Set.of("partition", "partitionId"), "Use partition_id.")
+            .and(Set.of("consumer", "consumerId", "consumer_name"), "Use consumer_id.")
+            .and(
+                    Set.of("group", "group_id", "consumer_group"),
+                    "Name the group in consumer_id, and set consumer_kind to consumer_group.");
+    static final Misplaced STORE_QUERY = new Misplaced(Map.of())
+            .and(Set.of("consumer_id", "consumer_kind", "partition_id"), "Put it into the body.");
+    static final Misplaced POLL = OFFSET.and(Set.of("offset"), "Use kind=offset&value=N.")
+            .and(Set.of("timestamp"), "Use kind=timestamp&value=MICROSECONDS.");
 
-    private Misplaced() {}
+    private Misplaced and(Set<String> names, String text) {
+        var all = new HashMap<>(advice);
+        names.forEach(name -> all.put(name, text));
+        return new Misplaced(Map.copyOf(all));
+    }
 
-    /** @param unknown the members that the request for a new stream or topic does not have */
-    static void refuseInCreation(@Nullable Map<String, ?> unknown, Set<String> optionKeys) {
-        if (unknown == null) {
-            return;
-        }
-        for (String name : unknown.keySet()) {
-            String advice = optionKeys.contains(name) ? "Put it into 'options'." : CREATION.get(name);
-            if (advice != null) {
-                throw new KeptlogException(ErrorCode.INVALID_COMMAND, "Unknown member '" + name + "'. " + advice, name);
-            }
+    Misplaced andOptions(Set<String> keys) {
+        return and(keys, "Put it into 'options'.");
+    }
+
+    /** @param unknown the members of a body that its record does not have */
+    void refuseMembers(@Nullable Map<String, ?> unknown) {
+        if (unknown != null) {
+            unknown.keySet().forEach(name -> refuse("member", name));
         }
     }
 
-    static void refuseInProduce(HttpServletRequest request) {
-        refuseInQuery(request, PRODUCE);
-    }
-
-    static void refuseInPoll(HttpServletRequest request) {
-        refuseInQuery(request, POLL);
-    }
-
-    private static void refuseInQuery(HttpServletRequest request, Map<String, String> advice) {
-        if (request.getQueryString() == null) {
-            return;
+    void refuseParameters(HttpServletRequest request) {
+        if (request.getQueryString() != null) {
+            request.getParameterNames().asIterator().forEachRemaining(name -> refuse("query parameter", name));
         }
-        advice.forEach((name, text) -> {
-            if (request.getParameter(name) != null) {
-                throw new KeptlogException(
-                        ErrorCode.INVALID_COMMAND, "Unknown query parameter '" + name + "'. " + text, name);
-            }
-        });
+    }
+
+    private void refuse(String kind, String name) {
+        String text = advice.get(name);
+        if (text != null) {
+            throw new KeptlogException(ErrorCode.INVALID_COMMAND, "Unknown " + kind + " '" + name + "'. " + text, name);
+        }
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http;
 
+import com.fasterxml.jackson.annotation.JsonAnySetter;
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.keptlog.access.AccessControl;
@@ -23,6 +24,7 @@ import jakarta.validation.constraints.Max;
 import jakarta.validation.constraints.Min;
 import jakarta.validation.constraints.NotNull;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpStatus;
 import org.springframework.web.bind.annotation.DeleteMapping;
@@ -69,6 +71,8 @@ class OffsetController {
                 consumer,
                 partition,
                 request.context() == null ? null : request.context().context());
+        Misplaced.OFFSET.refuseMembers(request.others());
+        Misplaced.STORE_QUERY.refuseParameters(http);
         offsets.store(place, request.offset().bits());
     }
 
@@ -134,6 +138,7 @@ class OffsetController {
             long partition,
             @Nullable PartitionContext context) {
         Topic at = resources.topic(http, AccessControl::pollMessages);
+        Misplaced.OFFSET.refuseParameters(http);
         return new OffsetService.Place(at.stream(), at.topic(), kind(consumerKind), consumer, partition, context);
     }
 
@@ -164,7 +169,8 @@ class OffsetController {
                             example = "0")
                     U64 offset,
             @Valid @Schema(description = "The incarnation that was read; null or absent: the present one.") @Nullable
-                    ContextBody context) {}
+                    ContextBody context,
+            @Schema(hidden = true) @JsonAnySetter @Nullable Map<String, @Nullable Object> others) {}
 
     /** In JSON, a number or a string; a string of digits is a number. */
     @Schema(

@@ -159,7 +159,7 @@ class PollHandler {
     // --- what the request says ---
 
     private static PollRequest pollRequest(HttpServletRequest request, Topic at, int countMax) {
-        Misplaced.refuseInPoll(request);
+        Misplaced.POLL.refuseParameters(request);
         String consumerKind = request.getParameter("consumer_kind");
         if (consumerKind != null && !consumerKind.equals("consumer")) {
             throw new KeptlogException(

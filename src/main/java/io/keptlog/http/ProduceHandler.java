@@ -62,7 +62,7 @@ class ProduceHandler {
     void serve(Topic at, Runnable check, HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotSupportedException {
         MediaType type = contentType(request);
-        Misplaced.refuseInProduce(request);
+        Misplaced.PRODUCE.refuseParameters(request);
         boolean waits = request.getQueryString() == null || waits(request.getParameter("ack"));
         Durability wanted = durability(request.getHeader(DURABILITY_WANTED));
         if (!waits && wanted != null) {

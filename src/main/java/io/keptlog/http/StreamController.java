@@ -71,7 +71,7 @@ class StreamController {
     @PostMapping
     StreamDetailsReply createStream(@Valid @RequestBody StreamRequest request, HttpServletResponse response) {
         access.createStream();
-        Misplaced.refuseInCreation(request.others(), CatalogService.STREAM_OPTION_KEYS);
+        Misplaced.NEW_STREAM.andOptions(CatalogService.STREAM_OPTION_KEYS).refuseMembers(request.others());
         StreamView created = catalog.createStream(request.name(), OptionText.texts(request.options()));
         warn(new Identifier.Numeric(created.entry().id()), response);
         return details(created);

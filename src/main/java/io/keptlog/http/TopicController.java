@@ -73,12 +73,11 @@ class TopicController {
     TopicDetailsReply createTopic(@PathVariable("stream_id") String stream, @Valid @RequestBody CreateTopic request) {
         Identifier id = resources.stream(stream, AccessControl::createTopic);
         // Older clients always send replication_factor beside the options.
-        Misplaced.refuseInCreation(
-                request.others(),
-                catalog.options("topic").stream()
-                        .map(OptionSpec::key)
-                        .filter(key -> !key.equals("replication_factor"))
-                        .collect(Collectors.toSet()));
+        Set<String> optionKeys = catalog.options("topic").stream()
+                .map(OptionSpec::key)
+                .filter(key -> !key.equals("replication_factor"))
+                .collect(Collectors.toSet());
+        Misplaced.NEW_TOPIC.andOptions(optionKeys).refuseMembers(request.others());
         return TopicDetailsReply.of(catalog.createTopic(
                 id, request.name(), Objects.requireNonNullElse(request.partitionsCount(), 1L), request.settings()));
     }

@@ -40,15 +40,14 @@ public enum TopicOption {
     MESSAGE_EXPIRY(
             OptionKind.UINT64,
             true,
-            "microseconds or a duration such as \"7 days\"; 0 = the server's default, 18446744073709551615 = never",
+            "a duration such as \"7 days\", microseconds, \"unlimited\", or 0 for the server's default",
             "Age after which the oldest sealed segments are deleted, by the time their newest message was appended.",
             text -> neverOr(text, Quantities.micros(text)),
             o -> Long.toUnsignedString(o.messageExpiryMicros())),
     MAX_TOPIC_SIZE(
             OptionKind.UINT64,
             true,
-            "bytes or a size such as \"10 GiB\", at least segment_size; 0 = the server's default,"
-                    + " 18446744073709551615 = unlimited",
+            "a size of at least segment_size such as \"10 GiB\", bytes, \"unlimited\", or 0 for the server's default",
             "Limit for the topic's sealed segments, divided among its partitions; the oldest ones are deleted above"
                     + " it.",
             text -> neverOr(text, Quantities.bytes(text)),

@@ -267,7 +267,7 @@ function matcher(search) {
   const wanted = search.toLowerCase();
   const has = (text) => text.toLowerCase().includes(wanted);
   // JSON is also found as the details show it, and with its escaped characters written out.
-  const unescaped = (text) => text.replace(/\\u([0-9a-f]{4})/gi, (_, code) => String.fromCharCode(parseInt(code, 16)));
+  const unescaped = (text) => text.replace(/\\u([0-9a-f]{4})/gi, (_, code) => String.fromCharCode(parseInt(code, 16))).replace(/\\(["/\\])/g, '$1');
   const hasEither = (text) => has(text) || has(unescaped(text));
   const inPayload = (text) => hasEither(text) || (wanted.includes(' ') && /^\s*[{[]/.test(text) && hasEither(pretty(text) ?? ''));
   return ({payload, user_headers: headers}) =>

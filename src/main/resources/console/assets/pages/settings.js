@@ -64,7 +64,7 @@ function danger({stream, topic, at}, again) {
       act: async () => {
         await remove(at);
         notice('The topic was deleted.');
-        go(`/streams/${stream.id}`);
+        go(stream.hidden ? '/' : `/streams/${stream.id}`);
       },
     });
   return card('Delete data', h('div', {class: 'actions'}, button('Purge messages', purge, {kind: 'danger-quiet'}), button('Delete topic', drop, {kind: 'danger-quiet', picture: ICONS.trash})));

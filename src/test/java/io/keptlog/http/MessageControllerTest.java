@@ -421,6 +421,7 @@ class MessageControllerTest {
         "visibility=none, 3",
         "consumer_kind=consumer_group, 3",
         "offset=3, 3",
+        "consumer=ann, 3",
         "partition=2, 3",
         "value=-1, 4",
         "count=1e3, 4",

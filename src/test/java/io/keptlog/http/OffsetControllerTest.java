@@ -121,4 +121,20 @@ class OffsetControllerTest {
         root.delete(sealed + "/partitions/0?segments_count=2").expect(204);
         root.offset(sealed, 0, "1").has("/current_offset", 2).has("/stored_offset", 2);
     }
+
+    @Test
+    void aMisspelledPartitionOrConsumerDoesNotMeanTheDefault() {
+        String topic = root.newTopic(2);
+        String offsets = topic + "/consumer-offsets";
+        root.produce(topic, 0, "a", "b");
+        root.put(offsets, "{'offset': 0}").expect(204);
+
+        root.put(offsets, "{'partition': 1, 'offset': 1}").refused(400).has("/field", "partition");
+        root.put(offsets, "{'consumer': 'ann', 'offset': 1}").refused(400).has("/field", "consumer");
+        root.put(offsets + "?partition_id=1", "{'offset': 1}").refused(400).has("/field", "partition_id");
+        root.get(offsets + "?consumer=ann").refused(400);
+        root.delete(offsets + "/1?partition=1").refused(400);
+
+        root.get(offsets).expect(200).has("/stored_offset", 0);
+    }
 }

@@ -100,6 +100,9 @@ class StreamControllerTest {
         root.post("/streams", "{'name': 'quorum', 'ack_quorum': 3}")
                 .refused(400)
                 .has("/field", "ack_quorum");
+        Reply ofATopic = root.post("/streams", "{'name': 'quorum', 'durability': 'persisted'}")
+                .refused(400);
+        assertThat(ofATopic.text("/reason")).contains("setting of a topic");
         root.get("/streams/quorum").refused(404, 404, "not_found");
     }
 

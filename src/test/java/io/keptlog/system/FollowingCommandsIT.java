@@ -66,7 +66,9 @@ class FollowingCommandsIT {
 
             client.createStream("0");
             assertThat(refusal(server, "stream delete 0 --yes")).contains("use its ID, 1");
-            assertThat(refusal(server, "topic delete 0 big --yes")).contains("Nothing was deleted");
+            assertThat(refusal(server, "topic delete 0 big --yes")).contains("Nothing was changed");
+            assertThat(refusal(server, "topic update 0 big -c message_expiry=1s"))
+                    .contains("Nothing was changed");
             client.get(Client.topic("shop", "big")).expect(200);
         }
     }

@@ -134,6 +134,10 @@ class ConsoleMessagesIT extends ConsoleFixture {
         browser.type("search", "\"name\": \"müller");
         browser.button("Search");
         browser.awaitText("main [role=status]", "2 found.");
+        client.produce(topic, 0, "{\"url\":\"a\\/b\"}");
+        browser.type("search", "a/b");
+        browser.button("Search");
+        browser.awaitText("main [role=status]", "1 found.");
     }
 
     @Test
