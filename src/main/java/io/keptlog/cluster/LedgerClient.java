@@ -185,6 +185,12 @@ final class LedgerClient implements AutoCloseable {
                 || cause instanceof BKException.BKNoSuchLedgerExistsOnMetadataServerException;
     }
 
+    /** Whether a read failed because no bookie has the entry. BookKeeper's client returns these errors only if no bookie has failed in another way. */
+    static boolean isAbsentFromBookies(@Nullable Throwable cause) {
+        return cause instanceof BKException.BKNoSuchEntryException
+                || cause instanceof BKException.BKNoSuchLedgerExistsException;
+    }
+
     private LedgerMetadata metadata(long ledgerId, Deadline deadline) throws ExecutionException, TimeoutException {
         return deadline.get(bookKeeper.getLedgerManager().readLedgerMetadata(ledgerId))
                 .getValue();

@@ -148,10 +148,8 @@ final class LedgerReader implements AutoCloseable {
             read.run();
             return false;
         } catch (KeptlogException e) {
-            // BookKeeper's client returns these only if no bookie has failed in another way.
             if (e.getCause() instanceof ExecutionException failed
-                    && (failed.getCause() instanceof BKException.BKNoSuchEntryException
-                            || failed.getCause() instanceof BKException.BKNoSuchLedgerExistsException)) {
+                    && LedgerClient.isAbsentFromBookies(failed.getCause())) {
                 return true;
             }
             throw e;

@@ -116,9 +116,10 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
         try {
             ReadHandle handle = deadline.get(client.openLedger(ledgerId, true));
             long last = handle.getLastAddConfirmed();
-            if (last < 0) {
-                // Its snapshot was confirmed before it was named.
+            // Its snapshot was confirmed before it was named, so it was not empty.
+            if (last < 0 || (isAbsent(handle, 0, deadline) && isAbsent(handle, last, deadline))) {
                 lost.accept(ledgerId);
+                last = -1;
             }
             for (long at = 0; at <= last; at += ENTRIES_PER_READ) {
                 long to = Math.min(last, at + ENTRIES_PER_READ - 1);
@@ -131,6 +132,19 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
             var ignored = handle.closeAsync();
         } catch (ExecutionException | TimeoutException e) {
             throw ClusterErrors.unavailable("The consumer offsets cannot be read", e);
+        }
+    }
+
+    private static boolean isAbsent(ReadHandle ledger, long entryId, Deadline deadline)
+            throws ExecutionException, TimeoutException {
+        try {
+            deadline.get(ledger.readAsync(entryId, entryId)).close();
+            return false;
+        } catch (ExecutionException e) {
+            if (LedgerClient.isAbsentFromBookies(e.getCause())) {
+                return true;
+            }
+            throw e;
         }
     }
 

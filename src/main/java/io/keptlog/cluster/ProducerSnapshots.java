@@ -18,7 +18,6 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
-import org.apache.bookkeeper.client.BKException;
 import org.apache.bookkeeper.client.api.LedgerEntries;
 import org.apache.bookkeeper.client.api.ReadHandle;
 import org.apache.bookkeeper.client.api.WriteHandle;
@@ -134,7 +133,7 @@ final class ProducerSnapshots {
                 var ignored = handle.closeAsync();
             }
         } catch (ExecutionException | TimeoutException e) {
-            if (LedgerClient.isMissing(e.getCause()) || e.getCause() instanceof BKException.BKNoSuchEntryException) {
+            if (LedgerClient.isMissing(e.getCause()) || LedgerClient.isAbsentFromBookies(e.getCause())) {
                 return null;
             }
             throw ClusterErrors.unavailable("The state of the idempotent producers cannot be read", e);

@@ -23,6 +23,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicLong;
+import org.apache.bookkeeper.client.LedgerMetadataBuilder;
+import org.apache.bookkeeper.meta.LedgerManager;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -30,6 +32,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** To open the offsets again means that a new owner takes over. */
 @Tag("long")
@@ -105,13 +109,26 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
         }
     }
 
-    @Test
-    void offsetsThatNoBookieHasAnyMoreAreReportedOnce() throws Exception {
+    /** As after a restore of ZooKeeper, whose backup has the ledger open or closed. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void offsetsThatNoBookieHasAnyMoreAreReportedOnce(boolean closed) throws Exception {
         PartitionSpec spec = LedgerFixture.newSpec(Durability.PERSISTED);
         long empty = broker.client
                 .createLedger(QuorumPolicy.DEFAULT, new byte[0])
                 .get()
                 .getId();
+        if (closed) {
+            LedgerManager ledgers = broker.client.context().getLedgerManager();
+            var stored = ledgers.readLedgerMetadata(empty).get();
+            var withTwoEntries = LedgerMetadataBuilder.from(stored.getValue())
+                    .withClosedState()
+                    .withLastEntryId(1)
+                    .withLength(100)
+                    .build();
+            ledgers.writeLedgerMetadata(empty, withTwoEntries, stored.getVersion())
+                    .get();
+        }
         broker.metadata.create(
                 "/keptlog/offsets/" + PartitionStorage.name(spec),
                 Long.toString(empty).getBytes(StandardCharsets.UTF_8));
@@ -120,6 +137,7 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
         broker.storage.openOffsets(spec, QuorumPolicy.DEFAULT).close();
 
         assertThat(new ClusterReports(broker.metadata).list())
+                .filteredOn(report -> report.incarnation() == spec.incarnation())
                 .singleElement()
                 .matches(report -> report.needsAttention() && report.detail().contains("consumer offsets"));
     }

@@ -48,7 +48,7 @@ class CatalogServiceTest {
         KeptlogException refusal =
                 Refusal.expect(ErrorCode.STREAM_NAME_ALREADY_EXISTS, () -> server.catalog.createStream("a", Map.of()));
         assertThat(refusal.field()).isEqualTo("name");
-        assertThat(refusal.reason()).contains("\"a\"");
+        assertThat(refusal.reason()).contains("'a'");
         Refusal.expect(
                 ErrorCode.STREAM_NAME_ALREADY_EXISTS,
                 () -> server.catalog.updateStream(id(1), "a", Map.of(), Set.of()));
