@@ -45,12 +45,8 @@ final class PartitionOwnership implements LocalPartitions {
     private static final int FIRST_RETRY_MILLIS = 12;
     private static final int RETRY_MAX_MILLIS = 200;
     private static final int OPEN_RETRY_MILLIS = 50;
-    /** A partition is without an owner while it moves, and the more move at once, the longer each takes. */
-    private static final int MOVES_AT_ONCE_MIN = 3;
-    /** Only for a broker with many partitions, which would otherwise not finish before it stops. */
-    private static final int MOVES_AT_ONCE_MAX = 8;
-
-    private static final int PARTITIONS_PER_MOVER = 20;
+    /** Each partition is without an owner while it moves. If more moved at once, each would take longer. */
+    static final int MOVES_AT_ONCE = 8;
 
     private static final int DRAIN_MILLIS = 2_000;
     private static final int PREPARE_MILLIS = 1_000;
@@ -367,8 +363,7 @@ final class PartitionOwnership implements LocalPartitions {
                     .forEach(this::prepare);
             // The first move runs code that both brokers have not used for long, and would hold up those beside it.
             left.stream().findFirst().ifPresent(first -> handOver(List.of(first), 1, partition -> true, deadline));
-            int atOnce = Math.clamp(left.size() / PARTITIONS_PER_MOVER, MOVES_AT_ONCE_MIN, MOVES_AT_ONCE_MAX);
-            handOver(owned.open(), atOnce, partition -> true, deadline);
+            handOver(owned.open(), MOVES_AT_ONCE, partition -> true, deadline);
             LockSupport.parkNanos(this, TimeUnit.MILLISECONDS.toNanos(FIRST_RETRY_MILLIS));
         }
     }
