@@ -19,8 +19,8 @@ import java.util.Set;
 import org.HdrHistogram.Histogram;
 
 /**
- * Keep-alive connections that each send one fixed request again as soon as the answer is complete. A connection that the server closes
- * after a refusal (Tomcat does with 503) is opened again when the pause is over. One thread drives them all with a
+ * Keep-alive connections that each send one fixed request again as soon as the answer is complete. After a refusal, a connection is
+ * closed, and opened again when the pause is over. One thread drives them all with a
  * selector, so that on a small machine the measuring costs less than what is measured. Latencies in nanoseconds.
  */
 public final class ClosedLoop {
@@ -174,10 +174,6 @@ public final class ClosedLoop {
             }
             input.clear();
             if (channel.read(input) < 0) {
-                if (pausing.contains(this)) {
-                    channel.close();
-                    return;
-                }
                 throw new IOException("the server closed a connection");
             }
             input.flip();
@@ -186,6 +182,8 @@ public final class ClosedLoop {
                 (parser.refused() ? refused : histogram).recordValue(now - sentNanos);
                 output.position(request.length);
                 if (parser.refused()) {
+                    // The server closes it too, but perhaps only after the pause.
+                    channel.close();
                     dueNanos = now + PAUSE_NANOS;
                     pausing.add(this);
                 } else {

@@ -61,6 +61,9 @@ class ContainerIT {
     private static final int TOO_MANY_CONNECTIONS = 256;
     private static final Duration STOP_MAX = Duration.ofSeconds(10);
 
+    private static final Path LOG =
+            ServerProcess.jar().resolveSibling("system-tests").resolve("container.log");
+
     private static final String IMAGE = "keptlog-readme-test";
     private static final Pattern BASE_IMAGE = Pattern.compile("(?m)^FROM (\\S+/\\S+)");
 
@@ -168,8 +171,7 @@ class ContainerIT {
                 "--server.port=0",
                 ServerProcess.SHOW_PORT,
                 "--keptlog.data-dir=" + directory.resolve("data")));
-        Path log = ServerProcess.jar().resolveSibling("system-tests").resolve("container.log");
-        ServerProcess server = ServerProcess.spawn(group.inside(command), ServerProcess.ROOT, log);
+        ServerProcess server = ServerProcess.spawn(group.inside(command), ServerProcess.ROOT, LOG);
         try {
             server.awaitReady();
             return server;
@@ -180,7 +182,7 @@ class ContainerIT {
     }
 
     /** Writes, reads and stops under load; returns the topic. */
-    private String serves(MemoryGroup group, ImageCommands image) {
+    private String serves(MemoryGroup group, ImageCommands image) throws IOException {
         long batches = ((long) GIBIBYTES << 30) / (BATCH * MESSAGE_BYTES) + 1;
         try (ServerProcess server = start(group, image);
                 var health = new HealthChecks(group.inside(image.health()), server.port())) {
@@ -206,6 +208,14 @@ class ContainerIT {
             note(health.requireAllGood());
             stopsInTime(server, produce);
             return topic;
+        } catch (UncheckedIOException e) {
+            List<String> lines = Files.readAllLines(LOG);
+            throw new AssertionError(
+                    "Killed for want of memory: %d. The server's log ends with:%n%s"
+                            .formatted(
+                                    group.killed(),
+                                    String.join("\n", lines.subList(Math.max(0, lines.size() - 10), lines.size()))),
+                    e);
         }
     }
 
