@@ -25,8 +25,8 @@ RUN jlink --output /opt/jre --no-header-files --no-man-pages --compress=zip-6 \
 FROM runtime AS trained
 COPY --from=build /app /app
 # The JVM loads every class of its cache, so a single node starts sooner and needs less memory without those of a cluster.
-RUN /opt/jre/bin/java -XX:AOTCacheOutput=/app/keptlog.aot -cp /app/keptlog.jar io.keptlog.TrainingRun 10 single \
- && /opt/jre/bin/java -XX:AOTCacheOutput=/app/cluster-keptlog.aot -cp /app/keptlog.jar io.keptlog.TrainingRun
+RUN /opt/jre/bin/java -Xlog:aot=error -XX:AOTCacheOutput=/app/keptlog.aot -cp /app/keptlog.jar io.keptlog.TrainingRun 10 single \
+ && /opt/jre/bin/java -Xlog:aot=error -XX:AOTCacheOutput=/app/cluster-keptlog.aot -cp /app/keptlog.jar io.keptlog.TrainingRun
 
 FROM docker.io/library/debian:13-slim
 LABEL org.opencontainers.image.title="Keptlog" \

@@ -3,6 +3,7 @@ package io.keptlog;
 
 import io.keptlog.access.RootUser;
 import io.keptlog.cli.Commands;
+import io.keptlog.cluster.BookKeeperStore;
 import io.keptlog.cluster.dev.LocalBookie;
 import io.keptlog.cluster.dev.LocalZooKeeper;
 import java.io.IOException;
@@ -19,6 +20,7 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
@@ -38,6 +40,7 @@ import tools.jackson.databind.json.JsonMapper;
  */
 final class TrainingRun {
     private static final String HOST = "127.0.0.1";
+    private static final String NAME = "--keptlog.cluster.broker-name=";
     private static final String PASSWORD = RootUser.randomPassword();
     private static final String BASIC = "Basic " + HttpHeaders.encodeBasicAuth("root", PASSWORD, null);
     private static final List<String> TOPICS = List.of("replicated", "persisted");
@@ -72,7 +75,9 @@ final class TrainingRun {
             LoggerFactory.getLogger(TrainingRun.class).error("The training has failed.", e);
             System.exit(1);
         }
-        FileSystemUtils.deleteRecursively(directory);
+        if (!FileSystemUtils.deleteRecursively(directory.toFile())) {
+            LoggerFactory.getLogger(TrainingRun.class).warn("{} could not be deleted.", directory);
+        }
         System.exit(0);
     }
 
@@ -94,23 +99,33 @@ final class TrainingRun {
             try (var first = new LocalBookie(ledgers, directory.resolve("bookie-1"), HOST, 0, true);
                     var second = new LocalBookie(ledgers, directory.resolve("bookie-2"), HOST, 0, true)) {
                 String metadata = "--keptlog.cluster.metadata-uri=zk:" + HOST + ":" + zooKeeper.port();
-                try (var staying = start("staying", metadata)) {
+                try (var staying = start("staying", metadata, NAME + "staying")) {
                     createTopics(staying);
                     for (int round = 0; round < 2; round++) {
-                        try (var leaving = start("leaving", metadata)) {
+                        try (var leaving = start("leaving", metadata, NAME + "leaving")) {
                             use(length, staying, leaving);
+                            handOver(leaving, staying);
                         }
                     }
-                    use(length.dividedBy(5), staying);
                 }
             }
         }
+    }
+
+    /** Under load, as in a real stop. */
+    private void handOver(ConfigurableApplicationContext leaving, ConfigurableApplicationContext staying)
+            throws Exception {
+        var moved = CompletableFuture.runAsync(leaving.getBean(BookKeeperStore.class)::handOver);
+        use(length.dividedBy(5), staying, leaving);
+        moved.get();
     }
 
     private ConfigurableApplicationContext start(String name, String... settings) {
         var all = new ArrayList<>(List.of(settings));
         all.addAll(List.of(
                 "--server.port=0",
+                // All brokers, bookies and clients share one slow JVM.
+                "--keptlog.cluster.session-timeout=30s",
                 "--keptlog.data-dir=" + directory.resolve(name),
                 "--keptlog.root-username=root",
                 "--keptlog.root-password=" + PASSWORD));
@@ -186,8 +201,8 @@ final class TrainingRun {
             request.header("Authorization", ThreadLocalRandom.current().nextBoolean() ? "Bearer " + token : BASIC);
         }
         HttpResponse<String> answer = http.send(request.build(), BodyHandlers.ofString());
-        // A partition that moves to another broker asks for patience.
-        if (answer.statusCode() >= 400 && answer.statusCode() != 503) {
+        // A busy machine, or a partition that moves, is no reason to give up the training.
+        if (answer.statusCode() >= 400 && answer.statusCode() != 503 && answer.statusCode() != 504) {
             throw new IOException(method + " " + path + ": " + answer.statusCode() + " " + answer.body());
         }
         return answer.body();

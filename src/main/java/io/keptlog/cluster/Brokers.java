@@ -10,6 +10,8 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import tools.jackson.databind.DeserializationFeature;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -20,6 +22,7 @@ import tools.jackson.databind.json.JsonMapper;
  * paused: it is live, but has no share of the partitions. Thread-safe, but only one thread may call {@link #keepAlive} and {@link #resume}.
  */
 final class Brokers {
+    private static final Logger LOG = LoggerFactory.getLogger(Brokers.class);
     private static final String PATH = ClusterMetadata.ROOT + "/brokers";
     private static final String PAUSED = ClusterMetadata.ROOT + "/paused-brokers";
     private static final String OWNERS = ClusterMetadata.ROOT + "/owners/";
@@ -108,10 +111,22 @@ final class Brokers {
     private void withdrawFormerRuns() {
         refresh();
         for (Broker broker : live) {
-            if (broker.name().equals(self.name()) && !broker.id().equals(self.id())) {
+            if (hasMyName(broker)) {
                 metadata.delete(PATH + "/" + broker.id());
             }
         }
+    }
+
+    private boolean hasMyName(Broker other) {
+        return other.name().equals(self.name()) && !other.id().equals(self.id());
+    }
+
+    private static void reportTwin(Broker twin) {
+        LOG.error(
+                "The broker at {} is also named '{}'. Only one of the two gets partitions, and each interrupts the other when it starts."
+                        + " Give each broker its own keptlog.cluster.broker-name.",
+                twin.peerAddress(),
+                twin.name());
     }
 
     /** Gives up this broker's share of the partitions. It keeps what it owns until it hands it over. */
@@ -158,6 +173,9 @@ final class Brokers {
         if (!now.equals(live)) {
             live = List.copyOf(now);
             known.values().retainAll(now);
+            if (registered) {
+                now.stream().filter(this::hasMyName).forEach(Brokers::reportTwin);
+            }
         }
         // Read after the live brokers, because a broker that starts is paused before it is registered.
         List<String> pausedIds = metadata.children(PAUSED);

@@ -22,6 +22,8 @@ import io.keptlog.storage.Replication;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.time.InstantSource;
 import java.util.Objects;
+import java.util.Set;
+import java.util.UUID;
 import javax.crypto.spec.SecretKeySpec;
 import org.springframework.boot.ssl.SslBundles;
 import org.springframework.boot.ssl.SslManagerBundle;
@@ -34,6 +36,8 @@ import org.springframework.core.env.Environment;
 @Configuration(proxyBeanMethods = false)
 public class ClusterConfiguration {
     public static final String METADATA_URI = "keptlog.cluster.metadata-uri";
+
+    private static final Set<String> EVERY_ADDRESS = Set.of("0.0.0.0", "::", "[::]");
 
     /** {@link ServerLifecycle} closes its parts; Spring closes the connection itself after that. */
     @Bean
@@ -71,15 +75,12 @@ public class ClusterConfiguration {
     private static ClusterSettings settings(KeptlogProperties properties, Environment environment, SslBundles bundles) {
         KeptlogProperties.Cluster cluster = properties.cluster();
         String uri = Objects.requireNonNull(cluster.metadataUri());
-        String http = cluster.advertisedAddress() != null
-                ? cluster.advertisedAddress()
-                : environment.getProperty("server.address", "127.0.0.1") + ":"
-                        + environment.getProperty("server.port", "3000");
+        String http = httpAddress(cluster, environment);
         try {
             return new ClusterSettings(
                     uri,
                     cluster.bookkeeperUri() != null ? cluster.bookkeeperUri() : ClusterSettings.bookKeeperUri(uri),
-                    cluster.brokerName() != null ? cluster.brokerName() : http,
+                    brokerName(cluster, environment),
                     http,
                     peer(cluster, bundles),
                     cluster.bookieSslBundle() == null
@@ -94,6 +95,24 @@ public class ClusterConfiguration {
         } catch (IllegalArgumentException e) {
             throw new KeptlogException(ErrorCode.INVALID_CONFIGURATION, "keptlog.cluster: " + e.getMessage() + ".");
         }
+    }
+
+    private static String httpAddress(KeptlogProperties.Cluster cluster, Environment environment) {
+        if (cluster.advertisedAddress() != null) {
+            return cluster.advertisedAddress();
+        }
+        String host = environment.getProperty("server.address", "127.0.0.1");
+        return (EVERY_ADDRESS.contains(host) ? cluster.peerHost() : host) + ":"
+                + environment.getProperty("server.port", "3000");
+    }
+
+    /** Two brokers must never get the same name by default: each would take the other for its own former run. */
+    static String brokerName(KeptlogProperties.Cluster cluster, Environment environment) {
+        if (cluster.brokerName() != null) {
+            return cluster.brokerName();
+        }
+        String http = httpAddress(cluster, environment);
+        return http.endsWith(":0") ? http + "/" + UUID.randomUUID() : http;
     }
 
     /** With a bundle, brokers accept only certificates that it trusts, from both sides. */

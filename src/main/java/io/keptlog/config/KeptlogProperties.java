@@ -108,7 +108,7 @@ public record KeptlogProperties(
      * @param metadataUri the cluster's metadata store, for example zk:host:2181; absent = a single node with its own files
      * @param bookkeeperUri BookKeeper's metadata store; absent = /ledgers in the same ZooKeeper
      * @param brokerName unique in the cluster and the same after a restart; absent = the advertised address
-     * @param advertisedAddress host:port where clients reach this broker; absent = server.address and server.port
+     * @param advertisedAddress host:port where clients reach this broker; absent = server.address (peerHost if that is 0.0.0.0) and server.port
      * @param peerHost address where this broker accepts connections of other brokers; use a network that only brokers can reach
      * @param peerPort port for the same; 0 = any free port
      * @param ensembleSize default of a stream's ensemble size (E): the bookies that a ledger is striped over

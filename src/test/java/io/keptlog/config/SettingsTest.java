@@ -211,4 +211,17 @@ class SettingsTest {
                 String.valueOf(yaml.getProperty("spring.lifecycle.timeout-per-shutdown-phase")));
         assertThat(requests.toMillis() + ServerLifecycle.DRAIN_MILLIS).isLessThan(Limits.SHUTDOWN_MAX_MILLIS);
     }
+
+    private static String brokerName(String address, int port, String peerHost) {
+        Map<String, Object> settings =
+                Map.of("server.address", address, "server.port", port, "keptlog.cluster.peer-host", peerHost);
+        return ClusterConfiguration.brokerName(bind(Map.of(), settings).cluster(), environment(Map.of(), settings));
+    }
+
+    @Test
+    void brokersThatListenOnEveryAddressOrOnAnyPortHaveDifferentNames() {
+        assertThat(brokerName("0.0.0.0", 3000, "10.0.0.1")).isEqualTo("10.0.0.1:3000");
+        assertThat(brokerName("10.1.0.1", 3000, "10.0.0.1")).isEqualTo("10.1.0.1:3000");
+        assertThat(brokerName("127.0.0.1", 0, "127.0.0.1")).isNotEqualTo(brokerName("127.0.0.1", 0, "127.0.0.1"));
+    }
 }
