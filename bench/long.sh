@@ -20,7 +20,7 @@ mvn -B -ntp -q -Pquick package -DskipTests || exit 1
 try bench/histories.sh $((minutes * 60))
 try bench/chaos.sh $((minutes * 60)) 3/3/2
 try FUZZ_SECONDS=$((minutes * 60)) bench/contract.sh
-try bench/scale.sh -Dit.test=ManyPartitionsIT
+try bench/scale.sh -Dit.test=ManyPartitionsIT,UnpluggedBookieIT
 try bench/handover.sh
 try bench/compose.sh distribution
 try bench/runbooks.py

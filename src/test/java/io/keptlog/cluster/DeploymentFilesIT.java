@@ -9,6 +9,7 @@ import io.keptlog.domain.ClusterView.BookieView.BookieSignals.Status;
 import io.keptlog.domain.ClusterView.BookieView.JournalSync;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
+import io.keptlog.system.harness.TestKeys;
 import java.io.IOException;
 import java.io.StringReader;
 import java.io.Writer;
@@ -113,12 +114,7 @@ class DeploymentFilesIT {
 
     @Test
     void brokersReachBookiesOverTlsIfTheyTrustTheirCertificate() throws Exception {
-        Path keys = directory.resolve("keys");
-        String keytool = Path.of(System.getProperty("java.home"), "bin", "keytool")
-                + " -genkeypair -keyalg EC -dname CN=bookie -ext san=ip:127.0.0.1 -storepass password -keystore "
-                + keys;
-        assertThat(new ProcessBuilder(keytool.split(" ")).inheritIO().start().waitFor())
-                .isZero();
+        Path keys = TestKeys.create(directory.resolve("keys"));
         Path password = Files.writeString(directory.resolve("password"), "password");
         String tls = "\ntlsProvider=JDK\ntlsProviderFactoryClass=org.apache.bookkeeper.tls.TLSContextFactory\n"
                 + "tlsKeyStoreType=PKCS12\ntlsKeyStore=" + keys + "\ntlsKeyStorePasswordPath=" + password + "\n";

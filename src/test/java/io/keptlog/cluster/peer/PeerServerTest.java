@@ -22,6 +22,7 @@ import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.system.harness.TestKeys;
 import java.io.IOException;
 import java.net.Socket;
 import java.nio.file.Path;
@@ -144,12 +145,7 @@ class PeerServerTest {
     }
 
     private static KeyManager[] keyManagers(Path directory, String name) throws Exception {
-        Path file = directory.resolve(name);
-        String command = Path.of(System.getProperty("java.home"), "bin", "keytool")
-                + " -genkeypair -keyalg EC -dname CN=" + name + " -ext san=ip:127.0.0.1 -storepass password -keystore "
-                + file;
-        assertThat(new ProcessBuilder(command.split(" ")).inheritIO().start().waitFor())
-                .isZero();
+        Path file = TestKeys.create(directory.resolve(name));
         KeyManagerFactory factory = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
         factory.init(KeyStore.getInstance(file.toFile(), PASSWORD), PASSWORD);
         return factory.getKeyManagers();

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.keptlog.http.edge.HttpProtocol.UnreadBody;
+import io.keptlog.system.harness.TestKeys;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -165,11 +166,7 @@ class HttpProtocolTest {
     }
 
     private static SSLHostConfig certificate(Path keystore) throws Exception {
-        Path keytool = Path.of(System.getProperty("java.home"), "bin", "keytool");
-        String options = "-genkeypair -keyalg EC -dname CN=localhost -storepass password -keystore " + keystore;
-        List<String> command = new ArrayList<>(List.of(keytool.toString()));
-        command.addAll(List.of(options.split(" ")));
-        assertThat(new ProcessBuilder(command).inheritIO().start().waitFor()).isZero();
+        TestKeys.create(keystore);
         var host = new SSLHostConfig();
         var certificate = new SSLHostConfigCertificate(host, SSLHostConfigCertificate.Type.UNDEFINED);
         certificate.setCertificateKeystoreFile(keystore.toString());
