@@ -42,6 +42,7 @@ public final class BookKeeperStore implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(BookKeeperStore.class);
     private static final int TELL_BROKERS_MILLIS = 1_000;
     private static final int HANDOVER_MILLIS = 5_000;
+    private static final int LAST_MOVE_MILLIS = 700;
     private static final int JOIN_MILLIS = 8_000;
     private static final int COMMAND_SESSION_MILLIS = 10_000;
 
@@ -272,6 +273,7 @@ public final class BookKeeperStore implements AutoCloseable {
         if (!brokers.leaseHolds()) {
             return;
         }
+        var lastStart = Deadline.inMillis(HANDOVER_MILLIS - LAST_MOVE_MILLIS);
         var deadline = Deadline.inMillis(HANDOVER_MILLIS);
         try {
             deadline.get(CompletableFuture.runAsync(brokers::pause, executor));
@@ -279,7 +281,7 @@ public final class BookKeeperStore implements AutoCloseable {
             LOG.info("The other brokers don't know yet that this one stops: {}", e.toString());
         }
         if (!brokers.sharing().isEmpty()) {
-            ownership.leave(deadline);
+            ownership.leave(lastStart, deadline);
         }
     }
 

@@ -155,6 +155,7 @@ final class ClusterLogs implements PartitionLogs {
     @Override
     public void close() {
         draining = true;
-        ownership.leave(Deadline.inMillis(CLOSE_MILLIS));
+        // They take no writes any more, so nothing is gained by moving few at a time.
+        ownership.leave(Deadline.inMillis(0), Deadline.inMillis(CLOSE_MILLIS));
     }
 }

@@ -37,8 +37,6 @@ final class OwnershipBalancer implements AutoCloseable {
 
     private static final int WAIT_MILLIS = 2_000;
     private static final int HANDOVER_MILLIS = 30_000;
-    /** Few, because the new owner may still be cold. */
-    private static final int HANDOVERS_AT_ONCE = 2;
 
     /** They mostly wait for the metadata store and the bookies. */
     private static final int OPENINGS_AT_ONCE = 100;
@@ -194,7 +192,7 @@ final class OwnershipBalancer implements AutoCloseable {
                     .collect(Collectors.groupingBy(partition -> brokers.preferredOwner(partition.name())))
                     .values()
                     .forEach(share -> ownership.handOver(
-                            share, HANDOVERS_AT_ONCE, this::nextOwnerIsReady, Deadline.inMillis(HANDOVER_MILLIS)));
+                            share, this::nextOwnerIsReady, null, Deadline.inMillis(HANDOVER_MILLIS)));
         } catch (KeptlogException e) {
             LOG.debug("partitions were not handed over: {}", e.reason());
         } finally {

@@ -15,21 +15,19 @@ import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.List;
+import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,8 +43,6 @@ final class PartitionOwnership implements LocalPartitions {
     private static final int FIRST_RETRY_MILLIS = 12;
     private static final int RETRY_MAX_MILLIS = 200;
     private static final int OPEN_RETRY_MILLIS = 50;
-    /** Each partition is without an owner while it moves. If more moved at once, each would take longer. */
-    static final int MOVES_AT_ONCE = 8;
 
     private static final int DRAIN_MILLIS = 2_000;
     private static final int PREPARE_MILLIS = 1_000;
@@ -271,43 +267,36 @@ final class PartitionOwnership implements LocalPartitions {
     }
 
     /**
-     * Hands partitions over to the brokers that should own them, a few at a time, and waits until those have opened them.
+     * Hands partitions over to the brokers that should own them, and waits until those have opened them. Moves few at a time.
      *
-     * @param mayMove is asked right before each move; after a no, one fewer moves at a time
+     * @param lastStart all moves start before it, even if that takes more at a time; null if there is no hurry
+     * @param mayMove is asked right before each move; after a no, the remaining partitions stay
      */
-    void handOver(List<OwnedPartition> partitions, int atOnce, Predicate<OwnedPartition> mayMove, Deadline deadline) {
-        if (partitions.isEmpty()) {
-            return;
-        }
+    void handOver(
+            List<OwnedPartition> partitions,
+            Predicate<OwnedPartition> mayMove,
+            @Nullable Deadline lastStart,
+            Deadline deadline) {
         long start = System.nanoTime();
-        var longestNanos = new AtomicLong();
-        var moved = new AtomicLong();
-        var left = new ConcurrentLinkedQueue<>(partitions);
-        CompletableFuture<?>[] movers = Stream.generate(() -> CompletableFuture.runAsync(
-                        () -> {
-                            for (OwnedPartition next = left.poll();
-                                    next != null && !deadline.passed() && mayMove.test(next);
-                                    next = left.poll()) {
-                                long begun = System.nanoTime();
-                                handOver(next, deadline);
-                                moved.incrementAndGet();
-                                longestNanos.accumulateAndGet(System.nanoTime() - begun, Math::max);
-                            }
-                        },
-                        moves))
-                .limit(Math.min(atOnce, partitions.size()))
-                .toArray(CompletableFuture<?>[]::new);
-        try {
-            deadline.get(CompletableFuture.allOf(movers));
-        } catch (ExecutionException | TimeoutException e) {
-            LOG.info("Not all partitions were handed over; their next owners recover them: {}", e.toString());
+        var paced = new PacedMoves(moves);
+        int left = partitions.size();
+        for (OwnedPartition partition : partitions) {
+            Deadline due = lastStart == null ? deadline : Deadline.inNanos(lastStart.remainingNanos() / left--);
+            if (!paced.awaitTurn(due, deadline) || !mayMove.test(partition)) {
+                break;
+            }
+            paced.start(() -> handOver(partition, deadline));
         }
-        if (moved.get() > 0) {
+        if (!paced.awaitAll(deadline)) {
+            LOG.info("Not all partitions were handed over in time; their next owners recover them.");
+        }
+        LongSummaryStatistics durations = paced.durations();
+        if (durations.getCount() > 0) {
             LOG.info(
                     "Partitions handed over: count={} duration_ms={} longest_ms={}",
-                    moved.get(),
+                    durations.getCount(),
                     TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start),
-                    TimeUnit.NANOSECONDS.toMillis(longestNanos.get()));
+                    durations.getMax());
         }
     }
 
@@ -352,8 +341,12 @@ final class PartitionOwnership implements LocalPartitions {
         }
     }
 
-    /** Takes no more partitions, and hands over all that are open or being opened. */
-    void leave(Deadline deadline) {
+    /**
+     * Takes no more partitions, and hands over all that are open or being opened.
+     *
+     * @param lastStart when the last move should start at the latest
+     */
+    void leave(Deadline lastStart, Deadline deadline) {
         closed = true;
         while (!owned.isEmpty() && !deadline.passed()) {
             List<OwnedPartition> left = owned.open();
@@ -361,9 +354,7 @@ final class PartitionOwnership implements LocalPartitions {
                     .map(partition -> brokers.preferredOwner(partition.name()))
                     .distinct()
                     .forEach(this::prepare);
-            // The first move runs code that both brokers have not used for long, and would hold up those beside it.
-            left.stream().findFirst().ifPresent(first -> handOver(List.of(first), 1, partition -> true, deadline));
-            handOver(owned.open(), MOVES_AT_ONCE, partition -> true, deadline);
+            handOver(left, partition -> true, lastStart, deadline);
             LockSupport.parkNanos(this, TimeUnit.MILLISECONDS.toNanos(FIRST_RETRY_MILLIS));
         }
     }
