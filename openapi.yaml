@@ -41,44 +41,6 @@ tags:
   name: Cluster
 paths:
   /admin/v2/namespaces/{tenant}/{namespace}/persistence:
-    delete:
-      description: Needs manage_stream. The stream inherits the server's default again.
-      operationId: removePersistence
-      parameters:
-      - example: public
-        in: path
-        name: tenant
-        required: true
-        schema:
-          type: string
-      - example: orders
-        in: path
-        name: namespace
-        required: true
-        schema:
-          type: string
-      responses:
-        "204":
-          description: No Content
-        "400":
-          $ref: "#/components/responses/Refused400"
-        "401":
-          $ref: "#/components/responses/Refused401"
-        "403":
-          $ref: "#/components/responses/Refused403"
-        "404":
-          $ref: "#/components/responses/Refused404"
-        "412":
-          $ref: "#/components/responses/Refused412"
-        "429":
-          $ref: "#/components/responses/Refused429"
-        "503":
-          $ref: "#/components/responses/Refused503"
-        "507":
-          $ref: "#/components/responses/Refused507"
-      summary: Remove the quorums of a stream (Pulsar's admin path)
-      tags:
-      - Cluster
     get:
       description: Needs read_stream. The tenant is public; the namespace is the stream.
       operationId: getPersistence
@@ -170,6 +132,44 @@ paths:
         "507":
           $ref: "#/components/responses/Refused507"
       summary: Set the quorums of a stream (Pulsar's admin path)
+      tags:
+      - Cluster
+    delete:
+      description: Needs manage_stream. The stream inherits the server's default again.
+      operationId: removePersistence
+      parameters:
+      - example: public
+        in: path
+        name: tenant
+        required: true
+        schema:
+          type: string
+      - example: orders
+        in: path
+        name: namespace
+        required: true
+        schema:
+          type: string
+      responses:
+        "204":
+          description: No Content
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "412":
+          $ref: "#/components/responses/Refused412"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Remove the quorums of a stream (Pulsar's admin path)
       tags:
       - Cluster
   /bookies:
@@ -578,7 +578,8 @@ paths:
     post:
       description: "Returns an access token that is valid for one hour, even if the\
         \ personal access token expires earlier. Deleting the personal access token\
-        \ revokes it."
+        \ revokes it. In the example, replace YOUR_TOKEN with the token that POST\
+        \ /personal-access-tokens returned."
       operationId: loginWithPersonalAccessToken
       requestBody:
         content:
@@ -692,7 +693,8 @@ paths:
   /recovery/{report_id}/resolve:
     post:
       description: "Needs manage_servers. The report stays in the list, but health\
-        \ no longer mentions it. Can be repeated."
+        \ no longer mentions it. Can be repeated. In the example, replace 3 with an\
+        \ id from GET /recovery. A server that has never found damage has no reports."
       operationId: resolveRecoveryReport
       parameters:
       - example: 3
@@ -913,37 +915,6 @@ paths:
       tags:
       - Streams
   /streams/{stream_id}:
-    delete:
-      description: Needs manage_stream. The deletion is on stable storage when the
-        reply arrives; disk space is freed in the background.
-      operationId: deleteStream
-      parameters:
-      - example: orders
-        in: path
-        name: stream_id
-        required: true
-        schema:
-          type: string
-      responses:
-        "204":
-          description: No Content
-        "400":
-          $ref: "#/components/responses/Refused400"
-        "401":
-          $ref: "#/components/responses/Refused401"
-        "403":
-          $ref: "#/components/responses/Refused403"
-        "404":
-          $ref: "#/components/responses/Refused404"
-        "429":
-          $ref: "#/components/responses/Refused429"
-        "503":
-          $ref: "#/components/responses/Refused503"
-        "507":
-          $ref: "#/components/responses/Refused507"
-      summary: Delete a stream with all its topics
-      tags:
-      - Streams
     get:
       description: Needs read_stream.
       operationId: getStream
@@ -1019,6 +990,37 @@ paths:
         "507":
           $ref: "#/components/responses/Refused507"
       summary: Change a stream's name or options
+      tags:
+      - Streams
+    delete:
+      description: Needs manage_stream. The deletion is on stable storage when the
+        reply arrives; disk space is freed in the background.
+      operationId: deleteStream
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      responses:
+        "204":
+          description: No Content
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Delete a stream with all its topics
       tags:
       - Streams
   /streams/{stream_id}/purge:
@@ -1142,43 +1144,6 @@ paths:
       tags:
       - Topics
   /streams/{stream_id}/topics/{topic_id}:
-    delete:
-      description: Needs manage_topic. The deletion is on stable storage when the
-        reply arrives; disk space is freed in the background.
-      operationId: deleteTopic
-      parameters:
-      - example: orders
-        in: path
-        name: stream_id
-        required: true
-        schema:
-          type: string
-      - example: events
-        in: path
-        name: topic_id
-        required: true
-        schema:
-          type: string
-      responses:
-        "204":
-          description: No Content
-        "400":
-          $ref: "#/components/responses/Refused400"
-        "401":
-          $ref: "#/components/responses/Refused401"
-        "403":
-          $ref: "#/components/responses/Refused403"
-        "404":
-          $ref: "#/components/responses/Refused404"
-        "429":
-          $ref: "#/components/responses/Refused429"
-        "503":
-          $ref: "#/components/responses/Refused503"
-        "507":
-          $ref: "#/components/responses/Refused507"
-      summary: Delete a topic
-      tags:
-      - Topics
     get:
       description: Needs read_topic.
       operationId: getTopic
@@ -1267,6 +1232,43 @@ paths:
         "507":
           $ref: "#/components/responses/Refused507"
       summary: "Change a topic's name, compression, expiry or size limit"
+      tags:
+      - Topics
+    delete:
+      description: Needs manage_topic. The deletion is on stable storage when the
+        reply arrives; disk space is freed in the background.
+      operationId: deleteTopic
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      responses:
+        "204":
+          description: No Content
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Delete a topic
       tags:
       - Topics
   /streams/{stream_id}/topics/{topic_id}/consumer-groups:
@@ -1367,48 +1369,6 @@ paths:
       tags:
       - Consumer groups
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}:
-    delete:
-      description: Needs read_topic.
-      operationId: deleteConsumerGroup
-      parameters:
-      - example: orders
-        in: path
-        name: stream_id
-        required: true
-        schema:
-          type: string
-      - example: events
-        in: path
-        name: topic_id
-        required: true
-        schema:
-          type: string
-      - example: billing
-        in: path
-        name: group_id
-        required: true
-        schema:
-          type: string
-      responses:
-        "204":
-          description: No Content
-        "400":
-          $ref: "#/components/responses/Refused400"
-        "401":
-          $ref: "#/components/responses/Refused401"
-        "403":
-          $ref: "#/components/responses/Refused403"
-        "404":
-          $ref: "#/components/responses/Refused404"
-        "429":
-          $ref: "#/components/responses/Refused429"
-        "503":
-          $ref: "#/components/responses/Refused503"
-        "507":
-          $ref: "#/components/responses/Refused507"
-      summary: Delete a consumer group and its offsets
-      tags:
-      - Consumer groups
     get:
       description: Needs read_topic.
       operationId: getConsumerGroup
@@ -1453,6 +1413,48 @@ paths:
         "503":
           $ref: "#/components/responses/Refused503"
       summary: Get a consumer group by id or name
+      tags:
+      - Consumer groups
+    delete:
+      description: Needs read_topic.
+      operationId: deleteConsumerGroup
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      responses:
+        "204":
+          description: No Content
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Delete a consumer group and its offsets
       tags:
       - Consumer groups
   /streams/{stream_id}/topics/{topic_id}/consumer-offsets:
@@ -2390,50 +2392,6 @@ paths:
       tags:
       - Messages
   /streams/{stream_id}/topics/{topic_id}/partitions:
-    delete:
-      description: Needs manage_topic. Their messages and stored offsets have been
-        deleted when the reply arrives.
-      operationId: deletePartitions
-      parameters:
-      - example: orders
-        in: path
-        name: stream_id
-        required: true
-        schema:
-          type: string
-      - example: events
-        in: path
-        name: topic_id
-        required: true
-        schema:
-          type: string
-      - description: 1 to 1000.
-        example: 1
-        in: query
-        name: partitions_count
-        required: true
-        schema:
-          type: string
-      responses:
-        "204":
-          description: No Content
-        "400":
-          $ref: "#/components/responses/Refused400"
-        "401":
-          $ref: "#/components/responses/Refused401"
-        "403":
-          $ref: "#/components/responses/Refused403"
-        "404":
-          $ref: "#/components/responses/Refused404"
-        "429":
-          $ref: "#/components/responses/Refused429"
-        "503":
-          $ref: "#/components/responses/Refused503"
-        "507":
-          $ref: "#/components/responses/Refused507"
-      summary: Remove the last partitions
-      tags:
-      - Partitions
     post:
       description: "Needs manage_topic. Keys are distributed over all partitions,\
         \ so messages with the same key may go to a different partition afterwards."
@@ -2481,6 +2439,50 @@ paths:
         "507":
           $ref: "#/components/responses/Refused507"
       summary: Add partitions
+      tags:
+      - Partitions
+    delete:
+      description: Needs manage_topic. Their messages and stored offsets have been
+        deleted when the reply arrives.
+      operationId: deletePartitions
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - description: 1 to 1000.
+        example: 1
+        in: query
+        name: partitions_count
+        required: true
+        schema:
+          type: string
+      responses:
+        "204":
+          description: No Content
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Remove the last partitions
       tags:
       - Partitions
   /streams/{stream_id}/topics/{topic_id}/partitions/{partition_id}:
@@ -2854,8 +2856,10 @@ paths:
       - Users
   /users/login:
     post:
-      description: Returns an access token that is valid for one hour. Failed logins
-        are limited per username and address.
+      description: "Returns an access token that is valid for one hour. Failed logins\
+        \ are limited per username and address. In the example, replace the username\
+        \ and password with your own. If you did not configure a root user, they are\
+        \ in the log of the first start."
       operationId: login
       requestBody:
         content:
@@ -2916,7 +2920,9 @@ paths:
     post:
       description: "Revokes the old token; when several requests send the same token,\
         \ only one of them gets a new one. Limited to 60 a minute for each user. Refused\
-        \ once the personal access token that was used to log in has expired."
+        \ once the personal access token that was used to log in has expired. In the\
+        \ example, replace YOUR_TOKEN with access_token.token from the response of\
+        \ a login."
       operationId: refreshToken
       requestBody:
         content:
@@ -2952,37 +2958,6 @@ paths:
       tags:
       - Login
   /users/{user_id}:
-    delete:
-      description: Needs manage_users and every permission that the user has. Root
-        cannot be deleted.
-      operationId: deleteUser
-      parameters:
-      - example: orders-writer
-        in: path
-        name: user_id
-        required: true
-        schema:
-          type: string
-      responses:
-        "204":
-          description: No Content
-        "400":
-          $ref: "#/components/responses/Refused400"
-        "401":
-          $ref: "#/components/responses/Refused401"
-        "403":
-          $ref: "#/components/responses/Refused403"
-        "404":
-          $ref: "#/components/responses/Refused404"
-        "429":
-          $ref: "#/components/responses/Refused429"
-        "503":
-          $ref: "#/components/responses/Refused503"
-        "507":
-          $ref: "#/components/responses/Refused507"
-      summary: Delete a user
-      tags:
-      - Users
     get:
       description: "Needs read_users, except for your own user."
       operationId: getUser
@@ -3058,6 +3033,37 @@ paths:
         "507":
           $ref: "#/components/responses/Refused507"
       summary: Change a user's name or status
+      tags:
+      - Users
+    delete:
+      description: Needs manage_users and every permission that the user has. Root
+        cannot be deleted.
+      operationId: deleteUser
+      parameters:
+      - example: orders-writer
+        in: path
+        name: user_id
+        required: true
+        schema:
+          type: string
+      responses:
+        "204":
+          description: No Content
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Delete a user
       tags:
       - Users
   /users/{user_id}/password:
@@ -4264,7 +4270,7 @@ components:
       type: object
       example:
         username: iggy
-        password: a long password
+        password: YOUR_PASSWORD
       properties:
         context:
           type:
@@ -4272,7 +4278,7 @@ components:
           - "null"
         password:
           type: string
-          example: a long password
+          example: YOUR_PASSWORD
         username:
           type: string
           example: iggy
@@ -5275,7 +5281,7 @@ components:
         token:
           type: string
           description: The complete token.
-          example: kpt_...
+          example: YOUR_TOKEN
       required:
       - token
     TopicDetailsReply:

@@ -71,7 +71,10 @@ public final class Authenticator {
         if (owner == null) {
             throw new KeptlogException(
                     ErrorCode.INVALID_PERSONAL_ACCESS_TOKEN,
-                    "This personal access token does not exist or has expired.");
+                    personalAccessToken.startsWith(TokenService.PREFIX)
+                            ? "This personal access token does not exist or has expired."
+                            : "A personal access token begins with " + TokenService.PREFIX
+                                    + ". Create one with POST /personal-access-tokens.");
         }
         return owner;
     }

@@ -125,7 +125,7 @@ public final class Sessions {
     public Caller verify(String token) {
         Verified remembered = verified.getIfPresent(token);
         if (remembered == null && !JWT.matcher(token).matches()) {
-            throw refused("The access token is not valid.");
+            throw refused("The access token is not valid. Log in to get a new one.");
         }
         Verified known = remembered == null ? decode(token) : remembered;
         Caller.Session session = known.session();
@@ -251,7 +251,7 @@ public final class Sessions {
                             generation.intValue(),
                             jwt.getClaimAsString(MADE_FROM)));
         } catch (JwtException | NumberFormatException e) {
-            throw refused("The access token is not valid.");
+            throw refused("The access token is not valid. Log in to get a new one.");
         }
     }
 

@@ -94,7 +94,8 @@ class DurabilityController {
     @Operation(
             summary = "Mark a recovery report as resolved",
             description = "Needs manage_servers. The report stays in the list, but health no longer mentions it. Can"
-                    + " be repeated.")
+                    + " be repeated. In the example, replace 3 with an id from GET /recovery. A server that has never"
+                    + " found damage has no reports.")
     @PostMapping("/recovery/{report_id}/resolve")
     RecoveryReply resolveRecoveryReport(
             @Parameter(

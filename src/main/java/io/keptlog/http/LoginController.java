@@ -43,7 +43,8 @@ class LoginController {
     @Operation(
             summary = "Log in with username and password",
             description = "Returns an access token that is valid for one hour. Failed logins are limited per username"
-                    + " and address.")
+                    + " and address. In the example, replace the username and password with your own. If you did not"
+                    + " configure a root user, they are in the log of the first start.")
     @SecurityRequirements
     @PostMapping("/users/login")
     IdentityInfo login(@Valid @RequestBody LoginRequest request, HttpServletRequest http) {
@@ -66,7 +67,8 @@ class LoginController {
             summary = "Exchange a valid access token for a new one",
             description = "Revokes the old token; when several requests send the same token, only one of them gets a"
                     + " new one. Limited to 60 a minute for each user. Refused once the personal access token that"
-                    + " was used to log in has expired.")
+                    + " was used to log in has expired. In the example, replace YOUR_TOKEN with access_token.token from the"
+                    + " response of a login.")
     @SecurityRequirements
     @PostMapping("/users/refresh-token")
     IdentityInfo refreshToken(@Valid @RequestBody TokenRequest request) {
@@ -76,7 +78,8 @@ class LoginController {
     @Operation(
             summary = "Log in with a personal access token",
             description = "Returns an access token that is valid for one hour, even if the personal access token"
-                    + " expires earlier. Deleting the personal access token revokes it.")
+                    + " expires earlier. Deleting the personal access token revokes it. In the example, replace"
+                    + " YOUR_TOKEN with the token that POST /personal-access-tokens returned.")
     @SecurityRequirements
     @PostMapping("/personal-access-tokens/login")
     IdentityInfo loginWithPersonalAccessToken(@Valid @RequestBody TokenRequest request) {
@@ -103,10 +106,10 @@ class LoginController {
     }
 
     /** The client's version and context are accepted and ignored. */
-    @Schema(example = "{\"username\": \"iggy\", \"password\": \"a long password\"}")
+    @Schema(example = "{\"username\": \"iggy\", \"password\": \"YOUR_PASSWORD\"}")
     public record LoginRequest(
             @NotNull @Schema(example = "iggy") String username,
-            @NotNull @Schema(example = "a long password") String password,
+            @NotNull @Schema(example = "YOUR_PASSWORD") String password,
             @Nullable String version,
             @Nullable String context) {
         @Override
@@ -117,7 +120,7 @@ class LoginController {
 
     /** An access token to refresh, or a personal access token to log in with. */
     public record TokenRequest(
-            @NotNull @Schema(description = "The complete token.", example = "kpt_...") String token) {
+            @NotNull @Schema(description = "The complete token.", example = "YOUR_TOKEN") String token) {
         @Override
         public String toString() {
             return "TokenRequest[]";

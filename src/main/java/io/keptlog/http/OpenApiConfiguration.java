@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http;
 
+import com.fasterxml.jackson.annotation.JsonPropertyOrder;
 import io.swagger.v3.core.util.Yaml31;
 import io.swagger.v3.oas.models.OpenAPI;
 import io.swagger.v3.oas.models.Operation;
+import io.swagger.v3.oas.models.PathItem;
 import io.swagger.v3.oas.models.PathItem.HttpMethod;
 import io.swagger.v3.oas.models.media.Content;
 import io.swagger.v3.oas.models.media.MediaType;
@@ -26,6 +28,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.springdoc.core.customizers.GlobalOpenApiCustomizer;
+import org.springdoc.core.providers.ObjectMapperProvider;
 import org.springdoc.webmvc.api.OpenApiWebMvcResource;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
@@ -102,9 +105,15 @@ class OpenApiConfiguration {
         };
     }
 
+    /** Swagger UI shows the operations of a path in the order of the document, where the alphabet would put DELETE first. */
+    @JsonPropertyOrder({"get", "post", "put", "delete"})
+    private interface OperationOrder {}
+
     @Bean
     @Lazy
-    OpenAPI openApi() throws IOException {
+    OpenAPI openApi(ObjectMapperProvider mappers) throws IOException {
+        mappers.jsonMapper().addMixIn(PathItem.class, OperationOrder.class);
+        mappers.yamlMapper().addMixIn(PathItem.class, OperationOrder.class);
         OpenAPI api = Yaml31.mapper()
                 .readValue(new ClassPathResource("openapi-base.yaml").getContentAsByteArray(), OpenAPI.class);
         var error =

@@ -43,7 +43,10 @@ public final class RecoveryService {
     public KeptReport resolve(long id, boolean deleteQuarantined) {
         KeptReport resolved = reports.resolve(id, clock.instant());
         if (resolved == null) {
-            throw new KeptlogException(ErrorCode.NOT_FOUND, "Recovery report " + id + " not found.", "report_id");
+            throw new KeptlogException(
+                    ErrorCode.NOT_FOUND,
+                    "Recovery report " + id + " not found. GET /recovery lists the reports.",
+                    "report_id");
         }
         String file = resolved.report().quarantineFile();
         if (deleteQuarantined && file != null && quarantine.isPresent()) {

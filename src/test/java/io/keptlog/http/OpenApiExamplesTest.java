@@ -26,11 +26,12 @@ import tools.jackson.databind.node.ObjectNode;
  */
 @ServerTest
 class OpenApiExamplesTest {
-    /** Operations whose examples cannot succeed, because they need a real token or recovery report. */
-    private static final Map<String, Integer> REFUSED = Map.of(
-            "loginWithPersonalAccessToken", 401,
-            "refreshToken", 401,
-            "resolveRecoveryReport", 404);
+    /** Operations whose examples cannot succeed, because they need a secret or a real recovery report, and what their errors must say. */
+    private static final Map<String, String> PLACEHOLDERS = Map.of(
+            "login", "Wrong username or password",
+            "loginWithPersonalAccessToken", "begins with kpt_",
+            "refreshToken", "Log in to get a new one",
+            "resolveRecoveryReport", "GET /recovery lists");
 
     /** These create the resources that the others need. */
     private static final List<String> FIRST = List.of(
@@ -75,12 +76,6 @@ class OpenApiExamplesTest {
 
     @Test
     void everyOperationWorksWithTheExamplesThatItShows() {
-        // The example of a login.
-        root.post(
-                        "/users",
-                        "{'username': 'iggy', 'password': 'a long password', 'permissions': {'global':"
-                                + " {'manage_servers': true}}}")
-                .expect(200);
         JsonNode api = JsonMapper.shared()
                 .readTree(asABrowserReadsIt(root.get("/v3/api-docs").expect(200).text()));
         List<Operation> operations = new ArrayList<>();
@@ -92,13 +87,25 @@ class OpenApiExamplesTest {
         for (Operation operation : operations) {
             for (int times = operation.name().equals("sendMessages") ? 3 : 1; times > 0; times--) {
                 Reply reply = attempt(api, operation);
-                if (reply.status() != wanted(operation, reply.status())) {
+                if (!isExpected(operation, reply)) {
                     wrong.add(operation.name() + " answered " + reply);
                 }
             }
         }
         assertThat(operations).hasSizeGreaterThan(50);
         assertThat(wrong).isEmpty();
+    }
+
+    /** Swagger UI shows the operations of a path in the order of the document. */
+    @Test
+    void readingComesFirstAndDeletingLast() {
+        JsonNode paths = JsonMapper.shared()
+                .readTree(root.get("/v3/api-docs").expect(200).text())
+                .path("paths");
+        assertThat(paths.path("/streams/{stream_id}").propertyNames()).containsExactly("get", "put", "delete");
+        assertThat(paths.path("/streams/{stream_id}/topics/{topic_id}/partitions")
+                        .propertyNames())
+                .endsWith("post", "delete");
     }
 
     /** JavaScript has only 53 bits for a whole number: it rounds longer ones, and sends what is left. */
@@ -108,9 +115,16 @@ class OpenApiExamplesTest {
                 .toPlainString());
     }
 
-    private static int wanted(Operation operation, int answered) {
+    private static boolean isExpected(Operation operation, Reply reply) {
+        String advice = PLACEHOLDERS.get(operation.name());
+        if (advice != null) {
+            assertThat(operation.described().path("description").asString())
+                    .as(operation.name())
+                    .contains("In the example, replace");
+            return reply.status() / 100 == 4 && reply.text().contains(advice);
+        }
         boolean ofACluster = operation.described().path("tags").toString().contains("Cluster");
-        return ofACluster ? 412 : answered / 100 == 2 ? answered : REFUSED.getOrDefault(operation.name(), 200);
+        return ofACluster ? reply.status() == 412 : reply.status() / 100 == 2;
     }
 
     private Reply attempt(JsonNode api, Operation operation) {
