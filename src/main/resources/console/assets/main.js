@@ -5,6 +5,7 @@ import * as session from './session.js';
 import {fill, h, icon} from './dom.js';
 import {ICONS} from './icons.js';
 import {button} from './ui.js';
+import {currentUser, may} from './permissions.js';
 import {router} from './router.js';
 import {clustered, forget} from './server.js';
 import {forgetHistory} from './history.js';
@@ -26,7 +27,7 @@ import {tokensPage} from './pages/tokens.js';
 
 const RENEW_EVERY_MILLIS = 60_000;
 const ROUTES = [
-  ['', overviewPage],
+  ['', homePage],
   ['streams', streamsPage],
   ['streams/:stream', streamPage],
   ['streams/:stream/topics/:topic', messagesPage],
@@ -60,26 +61,44 @@ function brand() {
   return h('a', {class: 'brand', href: '#/'}, h('img', {src: 'assets/icon.svg', alt: '', width: 28, height: 28}), 'Keptlog');
 }
 
-function link(text, href, picture) {
-  return h('li', {}, h('a', {href, data: {path: href.slice(1)}}, icon(ICONS[picture]), h('span', {}, text)));
+const seesStreams = () => may('read_streams') || Object.keys(currentUser().permissions?.streams ?? {}).length > 0;
+
+/** The overview, or the streams for a user who may see only those. */
+function homePage(context) {
+  if (may('read_servers') || !seesStreams()) {
+    return overviewPage(context);
+  }
+  history.replaceState(null, '', '#/streams');
+  return streamsPage(context);
 }
 
-function markCurrent(list, path) {
-  for (const a of list.querySelectorAll('a[data-path]')) {
-    const own = a.dataset.path;
-    const here = own === '/' ? path === '/' || path === '' : path.startsWith(own);
-    if (here) {
-      a.setAttribute('aria-current', 'page');
-    } else {
-      a.removeAttribute('aria-current');
+/** The main navigation. Its update() shows the links that the user may follow, and marks the current one. */
+function navigation() {
+  let inCluster = false;
+  const links = [
+    ['Overview', '', () => may('read_servers')],
+    ['Streams', 'streams', seesStreams],
+    ['Recovery', 'recovery', () => may('read_servers')],
+    ['Users', 'users', () => may('read_users')],
+    ['Cluster', 'cluster', () => inCluster && may('read_servers')],
+  ].map(([text, path, allowed]) => ({path, allowed, item: h('li', {hidden: true}, h('a', {href: `#/${path}`}, icon(ICONS[text.toLowerCase()]), h('span', {}, text)))}));
+  const update = () => {
+    for (const {path, allowed, item} of links) {
+      item.hidden = !allowed();
+      item.firstChild.ariaCurrent = path === (location.hash.split(/[/?]/)[1] ?? '') ? 'page' : null;
     }
-  }
+  };
+  clustered().then((yes) => {
+    inCluster = yes;
+    update();
+  }, () => {});
+  return {list: h('ul', {}, links.map(({item}) => item)), update};
 }
 
 /** Whoever has just opened the address begins at its top; whoever has logged in is taken to the page. */
 function showConsole({keepFocus = false} = {}) {
   running?.stop();
-  const list = h('ul', {}, link('Overview', '#/', 'overview'), link('Streams', '#/streams', 'streams'), link('Recovery', '#/recovery', 'recovery'), link('Users', '#/users', 'users'));
+  const {list, update: mark} = navigation();
   const main = h('main', {id: 'main', tabindex: '-1'});
   fill(
     app,
@@ -97,7 +116,6 @@ function showConsole({keepFocus = false} = {}) {
     ),
   );
   const pages = router(ROUTES, main);
-  const mark = (event) => markCurrent(list, event.detail);
   document.addEventListener('keptlog:page', mark);
   const renewing = setInterval(() => {
     if (!document.hidden) {
@@ -112,12 +130,6 @@ function showConsole({keepFocus = false} = {}) {
       document.removeEventListener('keptlog:page', mark);
     },
   };
-  clustered().then((yes) => {
-    if (yes) {
-      list.append(link('Cluster', '#/cluster', 'cluster'));
-      markCurrent(list, location.hash.slice(1).split('?')[0]);
-    }
-  }, () => {});
   pages.show({keepFocus});
 }
 

@@ -22,7 +22,7 @@ export function messageDetails(frame, message, content) {
       {class: 'actions'},
       copyButton('payload', () => bytes.textOf(content) ?? bytes.hex(content), 'small'),
       button('Download', () => download(`${frame.topic.name}-${partition}-${offset}.${extension(content)}`, content), {kind: 'small', picture: ICONS.download}),
-      h('a', {class: 'button small', href: `#${frame.at}/produce?copy=${partition}:${offset}`}, 'Produce a copy'),
+      frame.allows('send_messages') && h('a', {class: 'button small', href: `#${frame.at}/produce?copy=${partition}:${offset}`}, 'Produce a copy'),
     ),
     facts([
       ['Message ID', h('span', {class: 'verbatim', data: {name: 'id'}}, String(header.id))],

@@ -1,6 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
-// Global permissions: what they are, and the form that sets them.
+// Permissions: which ones the current user has, and the form that sets the global ones.
+import {get} from './api.js';
 import {h} from './dom.js';
+
+export const ROOT_ID = 0;
+/** The same rules as in Permissions.java. */
+const INCLUDED_IN = {
+  read_servers: ['manage_servers'],
+  read_users: ['manage_users'],
+  read_streams: ['manage_streams'],
+  manage_topics: ['manage_streams'],
+  read_topics: ['read_streams', 'manage_topics'],
+  poll_messages: ['read_topics'],
+  send_messages: ['manage_topics'],
+};
+
+let me = {};
+
+export const currentUser = () => me;
+
+/** Called before each page, so that changed permissions apply without a new login. */
+export async function loadCurrentUser(signal) {
+  me = await get('/users/me', {signal});
+}
+
+/**
+ * Whether the current user has a permission everywhere, or on this stream or topic. This only decides what the console offers: the server checks
+ * every request.
+ *
+ * @param name the global name; manage_topics, for example, also stands for manage_topic on a topic
+ */
+export function may(name, streamId, topicId) {
+  const stream = me.permissions?.streams?.[streamId];
+  const direct = [me.permissions?.global, stream, stream?.topics?.[topicId]].some((rights) => rights?.[name] || rights?.[name.slice(0, -1)]);
+  return me.id === ROOT_ID || direct || (INCLUDED_IN[name] ?? []).some((wider) => may(wider, streamId, topicId));
+}
+
+/** Changing a user needs every permission that this user has, and only root can change root. */
+export function mayChange({id, permissions}) {
+  const hasAll = (rights, ...place) => Object.entries(rights ?? {}).every(([name, value]) => value !== true || may(name.replace(/s?$/, 's'), ...place));
+  const inStream = ([streamId, stream]) => hasAll(stream, streamId) && Object.entries(stream.topics ?? {}).every(([topicId, topic]) => hasAll(topic, streamId, topicId));
+  return may('manage_users') && (id !== ROOT_ID || me.id === ROOT_ID) && hasAll(permissions?.global) && Object.entries(permissions?.streams ?? {}).every(inStream);
+}
 
 export const EVERYWHERE = [
   ['manage_servers', 'Manage servers', 'resolve recovery reports and take snapshots'],
@@ -15,13 +56,13 @@ export const EVERYWHERE = [
   ['send_messages', 'Send messages', 'produce messages'],
 ];
 
-/** Check boxes, one for each permission. */
+/** Check boxes, one for each permission that the current user has and can therefore grant. */
 export function permissionBoxes(granted = {}) {
   return h(
     'fieldset',
     {class: 'choice'},
     h('legend', {}, 'Global permissions'),
-    EVERYWHERE.map(([key, title, text]) => h('label', {class: 'check'}, h('input', {type: 'checkbox', name: `may.${key}`, checked: granted?.[key] === true}), h('span', {}, title, h('span', {class: 'hint'}, `: ${text}`)))),
+    EVERYWHERE.filter(([key]) => may(key)).map(([key, title, text]) => h('label', {class: 'check'}, h('input', {type: 'checkbox', name: `may.${key}`, checked: granted?.[key] === true}), h('span', {}, title, h('span', {class: 'hint'}, `: ${text}`)))),
   );
 }
 

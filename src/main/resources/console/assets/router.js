@@ -2,6 +2,7 @@
 // Which page belongs to the address behind the #. One page at a time: the one before is told to stop.
 import {errorBox} from './ui.js';
 import {fill, h, refill} from './dom.js';
+import {loadCurrentUser} from './permissions.js';
 
 const NOUNS = {stream_id: 'Stream', topic_id: 'Topic', user_id: 'User', partition_id: 'Partition', message: 'Message'};
 
@@ -44,6 +45,7 @@ export function router(routes, place) {
     place.setAttribute('aria-busy', 'true');
     const samePath = shown === path;
     try {
+      await loadCurrentUser(stopped.signal);
       const found = find(path);
       const content =
         found === null
@@ -68,7 +70,7 @@ export function router(routes, place) {
         place.querySelector('h1')?.focus({preventScroll: true});
         scrollTo(0, 0);
       }
-      document.dispatchEvent(new CustomEvent('keptlog:page', {detail: path}));
+      document.dispatchEvent(new CustomEvent('keptlog:page'));
     }
   }
 

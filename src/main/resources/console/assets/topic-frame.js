@@ -2,13 +2,14 @@
 // What the pages of one topic have in common: its name, its durability, and the tabs.
 import {get, path} from './api.js';
 import {fill, h} from './dom.js';
+import {may} from './permissions.js';
 import {clustered} from './server.js';
 import {heading, pill, problemBox} from './ui.js';
 import {POLICIES} from './words.js';
 
 const TABS = [
   ['', 'Messages'],
-  ['/produce', 'Produce'],
+  ['/produce', 'Produce', 'send_messages'],
   ['/consumers', 'Consumers'],
   ['/durability', 'Durability'],
   ['/settings', 'Settings'],
@@ -22,13 +23,15 @@ export async function readTopic(params, signal) {
     get(path`/streams/${params.stream}/topics/${params.topic}`, {signal}),
     clustered(),
   ]);
-  return {stream, topic, inCluster, at: path`/streams/${stream.id}/topics/${topic.id}`};
+  // Permissions name streams by ID. If the address has the name of a hidden stream, its ID is unknown, so everything is offered.
+  const allows = (permission) => !/^\d+$/.test(stream.id) || may(permission, stream.id, topic.id);
+  return {stream, topic, inCluster, allows, at: path`/streams/${stream.id}/topics/${topic.id}`};
 }
 
 /** The head and tabs, and below them the page. */
-export function topicFrame({stream, topic, inCluster, at}, tab, content) {
+export function topicFrame({stream, topic, inCluster, allows, at}, tab, content) {
   const level = topic.options.durability?.value;
-  const tabs = inCluster ? [...TABS, ['/replication', 'Copies']] : TABS;
+  const tabs = (inCluster ? [...TABS, ['/replication', 'Copies']] : TABS).filter(([, , needed]) => !needed || allows(needed));
   return h(
     'div',
     {},

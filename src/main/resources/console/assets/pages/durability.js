@@ -88,11 +88,11 @@ function partitions(frame, topic, explained, again) {
         ['Newest offset', (p) => format.lastOffset(of(p)?.end_offset), {number: true}],
         ['Persisted up to', (p) => format.lastOffset(of(p)?.persisted_end_offset), {number: true}],
         ['At risk', (p) => (of(p) ? format.plural(of(p).at_risk.messages, 'message') : '–'), {number: true}],
-        ['', (p) => button('Sync now', () => flush(frame, p.id, again), {kind: 'small', 'aria-label': `Sync now: partition ${p.id}`}), {number: true}],
-      ],
+        frame.allows('send_messages') && ['', (p) => button('Sync now', () => flush(frame, p.id, again), {kind: 'small', 'aria-label': `Sync now: partition ${p.id}`}), {number: true}],
+      ].filter(Boolean),
       topic.partitions,
     ),
-    h('p', {class: 'hint'}, '“Sync now” runs fsync and returns when all messages of the partition are on disk.'),
+    frame.allows('send_messages') && h('p', {class: 'hint'}, '“Sync now” runs fsync and returns when all messages of the partition are on disk.'),
   );
 }
 

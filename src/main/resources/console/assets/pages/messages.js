@@ -2,7 +2,7 @@
 // A topic's messages: browse, search and follow them in all partitions at once.
 import * as bytes from '../bytes.js';
 import * as format from '../format.js';
-import {pretty, stringify} from '../json.js';
+import {stringify} from '../json.js';
 import {fill, h, icon, refill} from '../dom.js';
 import {download} from '../download.js';
 import {ICONS} from '../icons.js';
@@ -266,10 +266,11 @@ function matcher(search) {
   }
   const wanted = search.toLowerCase();
   const has = (text) => text.toLowerCase().includes(wanted);
-  // JSON is also found as the details show it, and with its escaped characters written out.
+  // JSON is also found with its escaped characters written out, and whatever the spaces around its punctuation.
   const unescaped = (text) => text.replace(/\\u([0-9a-f]{4})/gi, (_, code) => String.fromCharCode(parseInt(code, 16))).replace(/\\(["/\\])/g, '$1');
-  const hasEither = (text) => has(text) || has(unescaped(text));
-  const inPayload = (text) => hasEither(text) || (wanted.includes(' ') && /^\s*[{[]/.test(text) && hasEither(pretty(text) ?? ''));
+  const compact = (text) => unescaped(text).toLowerCase().replace(/\s+/g, ' ').replace(/ ?([{}[\],:]) ?/g, '$1');
+  const wantedJson = compact(search);
+  const inPayload = (text) => has(text) || has(unescaped(text)) || (/^\s*[{[]/.test(text) && compact(text).includes(wantedJson));
   return ({payload, user_headers: headers}) =>
     inPayload(bytes.looseText(bytes.fromBase64(payload))) || (Array.isArray(headers) && headers.some(({key, value}) => has(bytes.headerText(key)) || has(bytes.headerText(value))));
 }

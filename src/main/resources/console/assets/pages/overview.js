@@ -95,7 +95,7 @@ async function showPlots(place, trouble, tiles, signal) {
     } else if (problem.status === 403) {
       tiles.hidden = true;
       place.hidden = true;
-      fill(trouble, empty('You can’t see the server’s metrics', 'Ask an administrator for the permission “Read servers”.', h('a', {class: 'button', href: '#/streams'}, 'Go to streams')));
+      fill(trouble, empty('You can’t see the server’s metrics', 'Ask an administrator for the permission “Read servers”.'));
     } else {
       showEmptyTiles(tiles, 'no current data');
       fill(trouble, errorBox(problem));

@@ -23,6 +23,9 @@ const READERS = {
 
 export async function producePage({params, query, signal}) {
   const frame = await readTopic(params, signal);
+  if (!frame.allows('send_messages')) {
+    throw new ApiError(403, {code: 'unauthorized', reason: 'You need the permission send_messages.'});
+  }
   const original = query.has('copy') ? await messageAt(frame, query.get('copy'), signal) : null;
   const receipt = h('div', {'aria-live': 'polite'});
   const content = frame.topic.partitions.length === 0 ? empty('No partitions', 'Add a partition on the Settings tab to store messages.') : h('div', {class: 'columns wide-first'}, card('Message', produceForm(frame, receipt, original)), receipt);

@@ -3,6 +3,7 @@
 import * as format from '../format.js';
 import {get, path, post} from '../api.js';
 import {h} from '../dom.js';
+import {may} from '../permissions.js';
 import {button, dialog, empty, facts, form, heading, notice, pill} from '../ui.js';
 import {spaced} from '../words.js';
 
@@ -64,7 +65,7 @@ function report(r, streams, again) {
       r.resolved !== null && ['Resolved', format.isoTime(r.resolved)],
       ['Report ID', String(r.id)],
     ]),
-    r.open && h('div', {class: 'actions'}, button('Mark as resolved', () => resolve(r, again), {'aria-label': `Mark as resolved: report ${r.id}`})),
+    r.open && may('manage_servers') && h('div', {class: 'actions'}, button('Mark as resolved', () => resolve(r, again), {'aria-label': `Mark as resolved: report ${r.id}`})),
   );
 }
 

@@ -21,7 +21,7 @@ const AS_TEXT = {
 
 export async function settingsPage({params, signal, again}) {
   const frame = await readTopic(params, signal);
-  return {title: `Settings of ${frame.topic.name}`, node: topicFrame(frame, '/settings', [options(frame, again), danger(frame, again)])};
+  return {title: `Settings of ${frame.topic.name}`, node: topicFrame(frame, '/settings', [options(frame, again), frame.allows('manage_topics') && danger(frame, again)])};
 }
 
 function options(frame, again) {
@@ -29,7 +29,7 @@ function options(frame, again) {
   const text = (key, option) => [AS_TEXT[key]?.(option.value) ?? option.value, !option.explicit && h('span', {class: 'quiet'}, ' (default)')];
   return card(
     'Settings',
-    h('div', {class: 'actions'}, button('Edit', () => edit(frame, again)), button('Add partitions', () => addPartitions(frame, again))),
+    frame.allows('manage_topics') && h('div', {class: 'actions'}, button('Edit', () => edit(frame, again)), button('Add partitions', () => addPartitions(frame, again))),
     facts([
       ['Topic ID', String(topic.id)],
       ['Created', format.created(topic.created_at)],

@@ -4,6 +4,7 @@ import * as format from '../format.js';
 import {get, path, post, remove} from '../api.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
+import {may} from '../permissions.js';
 import {go} from '../router.js';
 import {clustered, optionsOfTopics} from '../server.js';
 import {NOT_AN_ID, WITH_UNIT, button, card, choice, confirmByName, dialog, empty, facts, field, form, heading, input, listByName, notice, pill, select} from '../ui.js';
@@ -17,7 +18,7 @@ const LEFT_OUT = ['compression_algorithm', 'replication_factor'];
 
 export async function streamPage({params, signal, again}) {
   const stream = await get(path`/streams/${params.stream}`, {signal});
-  const create = () => button('Create topic', () => createTopic(stream), {kind: 'primary', picture: ICONS.plus});
+  const create = () => may('manage_topics', stream.id) && button('Create topic', () => createTopic(stream), {kind: 'primary', picture: ICONS.plus});
   const topics =
     stream.topics.length === 0
       ? empty('No topics yet', 'A topic stores messages in one or more partitions.', create())
@@ -29,7 +30,7 @@ export async function streamPage({params, signal, again}) {
       {},
       heading(stream.name, {
         crumbs: [['Streams', '#/streams']],
-        actions: [stream.topics.length > 0 && create(), purgeButton(stream, again), deleteButton(stream)],
+        actions: [stream.topics.length > 0 && create(), ...(may('manage_streams', stream.id) ? [purgeButton(stream, again), deleteButton(stream)] : [])],
         note: `Stream ID ${stream.id} · ${format.plural(stream.messages_count, 'message')} · ${format.size(stream.size)}`,
       }),
       (stream.warnings ?? []).map((w) => h('p', {class: 'reason'}, w.text ?? w.reason ?? w.description ?? spaced(w.code ?? w))),

@@ -4,6 +4,7 @@ import * as format from '../format.js';
 import {get, post} from '../api.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
+import {currentUser, may} from '../permissions.js';
 import {go} from '../router.js';
 import {clustered, optionsOfStreams} from '../server.js';
 import {NOT_AN_ID, button, dialog, empty, field, form, heading, input, listByName, notice, select} from '../ui.js';
@@ -24,7 +25,7 @@ export async function streamsPage({signal}) {
     const list = listByName('Streams and topics', [['Name', (p) => h('a', {class: 'strong', href: `#${p.at}`}, p.name)], ['Kind', (p) => p.kind]], own);
     return {title: 'Streams', node: h('div', {}, heading('Streams', {note: 'You may not list all streams. These are the streams and topics that you may see.'}), list)};
   }
-  const create = () => button('Create stream', createStream, {kind: 'primary', picture: ICONS.plus});
+  const create = () => may('manage_streams') && button('Create stream', createStream, {kind: 'primary', picture: ICONS.plus});
   const list =
     streams.length === 0
       ? empty('No streams yet', 'A stream groups topics. Permissions can be granted for a whole stream.', create())
@@ -45,7 +46,7 @@ export async function streamsPage({signal}) {
 
 /** The streams and topics that this user's permissions name, and that the server shows them. */
 async function ownPlaces(signal) {
-  const {permissions} = await get('/users/me', {signal});
+  const {permissions} = currentUser();
   const named = Object.entries(permissions?.streams ?? {}).flatMap(([stream, {topics}]) => [
     {at: `/streams/${stream}`, kind: 'Stream'},
     ...Object.keys(topics ?? {}).map((topic) => ({at: `/streams/${stream}/topics/${topic}`, kind: `Topic in stream ${stream}`})),

@@ -4,27 +4,26 @@ import * as format from '../format.js';
 import {get, path, put, remove} from '../api.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
-import {chosen, inWords, permissionBoxes} from '../permissions.js';
+import {ROOT_ID, chosen, currentUser, inWords, may, mayChange, permissionBoxes} from '../permissions.js';
 import {go} from '../router.js';
 import {attempt, button, card, confirmByName, dialog, facts, field, form, heading, input, notice, pill} from '../ui.js';
-
-const ROOT_ID = 0;
 
 export async function userPage({params, signal, again}) {
   const at = path`/users/${params.user}`;
   const user = await get(at, {signal});
   const active = user.status === 'active';
   const root = user.id === ROOT_ID;
+  const changeable = mayChange(user);
   return {
     title: user.username,
     node: h(
       'div',
       {},
       heading(user.username, {
-        crumbs: [['Users', '#/users']],
+        crumbs: may('read_users') ? [['Users', '#/users']] : [],
         actions: [
-          button('Change password', () => changePassword(at, user)),
-          ...(root ? [] : [
+          (changeable || user.id === currentUser().id) && button('Change password', () => changePassword(at, user)),
+          ...(root || !changeable ? [] : [
             button(active ? 'Deactivate' : 'Activate', () => setActive(at, user, !active, again)),
             button('Delete', () => deleteUser(at, user), {kind: 'danger-quiet', picture: ICONS.trash}),
           ]),
@@ -39,7 +38,7 @@ export async function userPage({params, signal, again}) {
           ['Permissions', inWords(user.permissions)],
         ]),
       ),
-      card(
+      changeable && card(
         'Permissions',
         root ? h('p', {class: 'hint'}, 'The first user always has every permission and can’t be restricted, deactivated or deleted.') : form(
           [permissionBoxes(user.permissions?.global), h('p', {class: 'hint'}, 'Permissions for single streams and topics can be set with the API. They stay unchanged here.')],

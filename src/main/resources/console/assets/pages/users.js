@@ -4,22 +4,14 @@ import * as format from '../format.js';
 import {get, post} from '../api.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
-import {chosen, permissionBoxes} from '../permissions.js';
+import {chosen, may, permissionBoxes} from '../permissions.js';
 import {go} from '../router.js';
-import {NOT_AN_ID, button, dialog, errorBox, field, form, heading, input, listByName, notice, pill} from '../ui.js';
+import {NOT_AN_ID, button, dialog, field, form, heading, input, listByName, notice, pill} from '../ui.js';
 
 export async function usersPage({signal}) {
   const tokens = h('a', {class: 'button', href: '#/tokens'}, 'Your tokens');
-  let users;
-  try {
-    users = await get('/users', {signal});
-  } catch (e) {
-    if (e.status !== 403) {
-      throw e;
-    }
-    return {title: 'Users', node: h('div', {}, heading('Users', {actions: [tokens]}), errorBox(e))};
-  }
-  const actions = [tokens, button('Create user', createUser, {kind: 'primary', picture: ICONS.plus})];
+  const users = await get('/users', {signal});
+  const actions = [tokens, may('manage_users') && button('Create user', createUser, {kind: 'primary', picture: ICONS.plus})];
   const list = listByName(
     'Users',
     [

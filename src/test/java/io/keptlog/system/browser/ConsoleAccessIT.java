@@ -4,6 +4,7 @@ package io.keptlog.system.browser;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.system.harness.Client;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.WebElement;
@@ -103,14 +104,93 @@ class ConsoleAccessIT extends ConsoleFixture {
     }
 
     @Test
-    void whoMaySeeNoUsersIsToldSoAndStillHasTokens() {
-        client.post("/users", "{'username': 'lowly', 'password': 'a password'}").expect(200);
-        browser.logIn("lowly", "a password");
-        browser.find("main a", "Go to streams");
-        browser.find("nav[aria-label=Main] a", "Users").click();
-        browser.awaitText("main [role=alert]", "unauthorized");
-        browser.find("main a", "Your tokens").click();
+    void aUserWithoutPermissionsIsToldSoAndStillHasTokens() {
+        logInWith("lowly", "{'global': {}}");
+        browser.awaitText("main", "Ask an administrator");
+        assertThat(texts("nav[aria-label=Main] a")).isEmpty();
+        browser.page("/users");
+        browser.find("h1", "Permission denied");
+        browser.find("a.who").click();
         browser.awaitText("main", "No tokens");
+    }
+
+    @Test
+    void aReadOnlyUserIsOfferedNoChanges() {
+        String topic = topicWith("read-only", 1);
+        logInWith("auditor", "{'global': {'read_streams': true, 'read_users': true}}");
+        browser.find("h1", "Streams");
+        assertThat(texts("nav[aria-label=Main] a")).containsExactly("Streams", "Users");
+        for (String page : List.of(
+                "/streams",
+                topic.replaceAll("/topics.*", ""),
+                topic + "/durability",
+                topic + "/settings",
+                "/users",
+                "/users/0")) {
+            browser.page(page);
+            assertThat(texts("main [role=alert]")).as(page).isEmpty();
+            assertThat(texts("main button")).as(page).isEmpty();
+        }
+        browser.page("/users/auditor");
+        assertThat(texts("main button")).containsExactly("Change password");
+        browser.page(topic);
+        assertThat(texts(".tabs a")).containsExactly("Messages", "Consumers", "Durability", "Settings");
+        browser.openMessages();
+        browser.awaitText(".message-body", "Download");
+        assertThat(texts(".message-body a")).isEmpty();
+        browser.page(topic + "/produce");
+        browser.find("h1", "Permission denied");
+    }
+
+    @Test
+    void aPermissionForOneTopicAppliesToThatTopicAlone() {
+        String topic = topicWith("managed", 0);
+        String[] path = topic.split("/");
+        client.createTopic("managed", "other", 1, "replicated");
+        logInWith(
+                "owner",
+                "{'global': {}, 'streams': {'%s': {'read_stream': true, 'topics': {'%s': {'manage_topic': true}}}}}"
+                        .formatted(path[2], path[4]));
+        browser.find("h1", "Streams");
+        browser.page(topic + "/settings");
+        assertThat(texts("main button")).contains("Edit", "Delete topic");
+        assertThat(texts(".tabs a")).contains("Produce");
+        for (String page : List.of("/streams/managed", "/streams/managed/topics/other/settings")) {
+            browser.page(page);
+            assertThat(texts("main button")).as(page).isEmpty();
+        }
+    }
+
+    @Test
+    void aManagerOfUsersIsOfferedOnlyThePermissionsThatTheyHave() {
+        client.post(
+                        "/users",
+                        "{'username': 'stronger', 'password': 'a password', 'permissions': {'global': {'send_messages': true}}}")
+                .expect(200);
+        logInWith("manager", "{'global': {'manage_users': true}}");
+        browser.find("nav[aria-label=Main] a", "Users");
+        browser.page("/users/stronger");
+        assertThat(texts("main button")).isEmpty();
+        browser.page("/users");
+        browser.button("Create user");
+        browser.find("dialog input[name='may.read_users']");
+        assertThat(browser.all("dialog input[type=checkbox]")).hasSize(2);
+    }
+
+    private static void logInWith(String username, String permissions) {
+        client.post(
+                        "/users",
+                        "{'username': '%s', 'password': 'a password', 'permissions': " + permissions + "}",
+                        username)
+                .expect(200);
+        browser.logIn(username, "a password");
+    }
+
+    private static List<String> texts(String css) {
+        return browser.all(css).stream()
+                .filter(WebElement::isDisplayed)
+                .map(WebElement::getText)
+                .toList();
     }
 
     @Test
@@ -124,7 +204,6 @@ class ConsoleAccessIT extends ConsoleFixture {
                         path[4])
                 .expect(200);
         browser.logIn("narrow", "a password");
-        browser.find("main a", "Go to streams").click();
         browser.find("main a", "only-this").click();
         browser.awaitText("table", "message 0");
     }

@@ -138,6 +138,13 @@ class ConsoleMessagesIT extends ConsoleFixture {
         browser.type("search", "a/b");
         browser.button("Search");
         browser.awaitText("main [role=status]", "1 found.");
+        client.produce(topic, 0, "{\"a\": 1, \"b\": 2}", "{\"a\":1,\"b\":2}", "{\n  \"a\" : 1,\n  \"b\" : 2\n}");
+        for (String search : List.of("\"a\":1", "\"a\": 1, \"b\":2")) {
+            browser.page(topic);
+            browser.type("search", search);
+            browser.button("Search");
+            browser.awaitText("main [role=status]", "3 found.");
+        }
     }
 
     @Test
