@@ -35,6 +35,7 @@ public final class Commands {
         COMMANDS.put("produce", ProduceCommand.class);
         COMMANDS.put("tail", TailCommand.class);
         COMMANDS.put("consume", ConsumeCommand.class);
+        COMMANDS.put("offset", OffsetCommand.class);
         COMMANDS.put("stream", StreamCommand.class);
         COMMANDS.put("topic", TopicCommand.class);
         COMMANDS.put("explain", ExplainCommand.class);

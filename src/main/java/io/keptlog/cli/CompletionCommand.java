@@ -133,7 +133,11 @@ final class CompletionCommand implements Callable<Integer> {
             if (begun.startsWith("-")) {
                 return command.options().stream()
                         .filter(option -> !option.hidden())
-                        .map(OptionSpec::longestName);
+                        .flatMap(option -> option.negatable()
+                                ? Stream.of(
+                                        option.longestName(),
+                                        option.longestName().replace("--", "--no-"))
+                                : Stream.of(option.longestName()));
             }
             if (!command.subcommands().isEmpty()) {
                 return command.subcommands().entrySet().stream()

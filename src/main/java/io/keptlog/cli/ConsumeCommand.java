@@ -4,14 +4,13 @@ package io.keptlog.cli;
 import io.keptlog.cli.ReadOptions.PartitionReader;
 import io.keptlog.cli.ServerClient.Backoff;
 import io.keptlog.cli.ServerClient.ServerRefused;
+import io.keptlog.cli.SharedOptions.ConsumerName;
 import io.keptlog.cli.SharedOptions.ServerCommand;
 import io.keptlog.cli.SharedOptions.TopicName;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -23,7 +22,7 @@ import tools.jackson.databind.JsonNode;
         name = "consume",
         description =
                 "Prints the messages after the stored offset of a consumer or group, and stores the new offset after"
-                        + " each batch (at least once).",
+                        + " each batch (at least once). Creates the group if it does not exist.",
         footer = ServerCommand.EXIT_CODES)
 final class ConsumeCommand extends ServerCommand {
     private static final long WAIT_MILLIS = 20_000;
@@ -33,20 +32,12 @@ final class ConsumeCommand extends ServerCommand {
     private final TopicName topic = new TopicName();
 
     @ArgGroup(multiplicity = "1")
-    private Who who = new Who();
+    private ConsumerName consumer = new ConsumerName();
 
-    static final class Who {
-        @Option(names = "--consumer", paramLabel = "NAME", description = "Name or ID of the consumer.")
-        private @Nullable String consumer;
-
-        @Option(
-                names = "--group",
-                paramLabel = "NAME",
-                description = "Name or ID of a consumer group. A new name creates the group.")
-        private @Nullable String group;
-    }
-
-    @Option(names = "--follow", description = "Wait for new messages instead of exiting after the last one.")
+    @Option(
+            names = "--follow",
+            negatable = true,
+            description = "Wait for new messages, or exit after the last existing one. Default: exit.")
     private boolean follow;
 
     @Option(
@@ -106,22 +97,11 @@ final class ConsumeCommand extends ServerCommand {
         return shown;
     }
 
-    private String kind() {
-        return who.group == null ? "consumer" : "consumer_group";
-    }
-
-    private String id() {
-        return who.group != null ? who.group : String.valueOf(who.consumer);
-    }
-
     /** Where to begin in a partition, as in the query of a poll. */
     private String start(ServerClient client, int one) throws IOException, InterruptedException {
-        String query =
-                "?consumer_id=" + ServerClient.encoded(id()) + "&consumer_kind=" + kind() + "&partition_id=" + one;
         try {
-            long stored = client.get(topic.path() + "/consumer-offsets" + query)
-                    .path("stored_offset")
-                    .asLong();
+            long stored =
+                    consumer.offset(client, topic, one).path("stored_offset").asLong();
             return "kind=offset&value=" + (stored + 1);
         } catch (ServerRefused e) {
             if (e.isCode("consumer_group_name_not_found")) {
@@ -138,8 +118,8 @@ final class ConsumeCommand extends ServerCommand {
             return;
         }
         try {
-            client.json("POST", topic.path() + "/consumer-groups", Map.of("name", id()));
-            System.err.println("Created consumer group " + id() + ".");
+            client.json("POST", topic.path() + "/consumer-groups", Map.of("name", consumer.id()));
+            System.err.println("Created consumer group " + consumer.id() + ".");
         } catch (ServerRefused e) {
             if (!e.isCode("consumer_group_name_already_exists")) {
                 throw e;
@@ -148,14 +128,8 @@ final class ConsumeCommand extends ServerCommand {
     }
 
     private void store(ServerClient client, PartitionReader reader) throws IOException, InterruptedException {
-        Map<String, @Nullable Object> body = new LinkedHashMap<>();
-        body.put("consumer_id", id());
-        body.put("consumer_kind", kind());
-        body.put("partition_id", reader.partition());
-        body.put("offset", reader.next() - 1);
-        body.put("context", reader.context());
         try {
-            client.json("PUT", topic.path() + "/consumer-offsets", body);
+            consumer.store(client, topic, reader.partition(), reader.next() - 1, reader.context());
         } catch (ServerRefused e) {
             // After a purge this offset would skip new messages. The next read reports the purge.
             if (!e.isPurged()) {

@@ -12,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -394,6 +395,49 @@ final class SharedOptions {
         @Override
         public String toString() {
             return stream + "/" + topic;
+        }
+    }
+
+    /** A consumer or a consumer group, and its stored offsets. A command takes it as an argument group. */
+    static final class ConsumerName {
+        @Option(names = "--consumer", paramLabel = "NAME", description = "Name or ID of the consumer.")
+        private @Nullable String consumer;
+
+        @Option(names = "--group", paramLabel = "NAME", description = "Name or ID of a consumer group.")
+        private @Nullable String group;
+
+        String id() {
+            return group != null ? group : String.valueOf(consumer);
+        }
+
+        private String kind() {
+            return group == null ? "consumer" : "consumer_group";
+        }
+
+        private String query(int partition) {
+            return "?consumer_kind=" + kind() + "&partition_id=" + partition;
+        }
+
+        JsonNode offset(ServerClient client, TopicName topic, int partition) throws IOException {
+            return client.get(topic.path() + "/consumer-offsets" + query(partition) + "&consumer_id="
+                    + ServerClient.encoded(id()));
+        }
+
+        /** @param context the incarnation of the partition to which the offset belongs; null for the present one */
+        void store(ServerClient client, TopicName topic, int partition, long offset, @Nullable JsonNode context)
+                throws IOException, InterruptedException {
+            Map<String, @Nullable Object> body = new LinkedHashMap<>();
+            body.put("consumer_id", id());
+            body.put("consumer_kind", kind());
+            body.put("partition_id", partition);
+            body.put("offset", offset);
+            body.put("context", context);
+            client.json("PUT", topic.path() + "/consumer-offsets", body);
+        }
+
+        void deleteOffset(ServerClient client, TopicName topic, int partition)
+                throws IOException, InterruptedException {
+            client.delete(topic.path() + ServerClient.path("consumer-offsets", id()) + query(partition));
         }
     }
 

@@ -55,8 +55,13 @@ final class TailCommand extends ServerCommand {
                     "Where to begin instead: first, an offset, a time such as 2026-11-30T16:00:00Z, or an age such as 15m (s, m, h or d).")
     private @Nullable String from;
 
-    @Option(names = "--no-follow", description = "Exit after the last existing message.")
-    private boolean noFollow;
+    @Option(
+            names = "--follow",
+            negatable = true,
+            defaultValue = "true",
+            fallbackValue = "true",
+            description = "Wait for new messages, or exit after the last existing one. Default: wait.")
+    private boolean follow;
 
     @Mixin
     private final ReadOptions options = new ReadOptions();
@@ -134,7 +139,7 @@ final class TailCommand extends ServerCommand {
         while (true) {
             try {
                 JsonNode reply =
-                        reader.read(first ? Math.max(1, last) : BATCH, first || noFollow || away ? 0 : WAIT_MILLIS);
+                        reader.read(first ? Math.max(1, last) : BATCH, first || !follow || away ? 0 : WAIT_MILLIS);
                 if (away) {
                     System.err.println("Partition " + reader.partition() + ": connected again");
                     away = false;
@@ -148,7 +153,7 @@ final class TailCommand extends ServerCommand {
                 if (first) {
                     newest = reply.path("current_offset").asLong();
                 }
-                if (noFollow && (empty || reader.next() > newest)) {
+                if (!follow && (empty || reader.next() > newest)) {
                     return false;
                 }
                 first = false;

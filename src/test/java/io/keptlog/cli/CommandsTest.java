@@ -169,6 +169,7 @@ class CommandsTest {
                         .map(CommandSpec::name))
                 .containsOnly(
                         "keptlog",
+                        "offset",
                         "stream",
                         "topic",
                         "user",

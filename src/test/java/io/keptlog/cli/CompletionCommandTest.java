@@ -47,6 +47,11 @@ class CompletionCommandTest {
         assertThat(completed("topic", "list", "--output=j")).containsExactly("--output=json");
         assertThat(completed("topic", "create", "--durability", "p")).containsExactly("persisted");
         assertThat(completed("topic", "l")).as("aliases").containsExactly("list");
+        assertThat(completed("offset", "")).containsExactlyInAnyOrder("show", "set", "delete");
+        assertThat(completed("offset", "set", "--con")).containsExactly("--consumer");
+        for (String command : List.of("tail", "consume")) {
+            assertThat(completed(command, "--")).contains("--follow", "--no-follow");
+        }
         assertThat(completed("completion", "")).containsExactly("bash", "zsh", "fish");
         assertThat(completed("complet")).as("hidden commands").containsExactly("completion");
     }
