@@ -42,7 +42,6 @@ public final class BookKeeperStore implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(BookKeeperStore.class);
     private static final int TELL_BROKERS_MILLIS = 1_000;
     private static final int HANDOVER_MILLIS = 5_000;
-    private static final int LAST_MOVE_MILLIS = 700;
     private static final int JOIN_MILLIS = 8_000;
     private static final int COMMAND_SESSION_MILLIS = 10_000;
 
@@ -106,6 +105,7 @@ public final class BookKeeperStore implements AutoCloseable {
         auditor = new ReplicaAuditor(
                 client,
                 ownership::open,
+                ownership::isMoving,
                 catalog::guaranteesWriteQuorum,
                 reports,
                 clock,
@@ -273,7 +273,7 @@ public final class BookKeeperStore implements AutoCloseable {
         if (!brokers.leaseHolds()) {
             return;
         }
-        var lastStart = Deadline.inMillis(HANDOVER_MILLIS - LAST_MOVE_MILLIS);
+        var lastStart = Deadline.inMillis(HANDOVER_MILLIS - PartitionOwnership.MOVE_MILLIS);
         var deadline = Deadline.inMillis(HANDOVER_MILLIS);
         try {
             deadline.get(CompletableFuture.runAsync(brokers::pause, executor));

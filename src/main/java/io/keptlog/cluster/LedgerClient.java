@@ -196,6 +196,19 @@ final class LedgerClient implements AutoCloseable {
                 .getValue();
     }
 
+    /** Null if BookKeeper does not know the ledger. */
+    @Nullable
+    LedgerMetadata find(long ledgerId, Deadline deadline) {
+        try {
+            return metadata(ledgerId, deadline);
+        } catch (ExecutionException | TimeoutException e) {
+            if (isMissing(e.getCause())) {
+                return null;
+            }
+            throw ClusterErrors.unavailable("Ledger " + ledgerId + " cannot be looked up", e);
+        }
+    }
+
     /** The policy that a ledger was created with. */
     QuorumPolicy policy(long ledgerId, Deadline deadline) {
         QuorumPolicy known = policies.getIfPresent(ledgerId);
@@ -236,15 +249,10 @@ final class LedgerClient implements AutoCloseable {
     }
 
     private LedgerReplication ledger(long ledgerId, long entries, Deadline deadline) {
-        try {
-            LedgerMetadata found = metadata(ledgerId, deadline);
-            return new LedgerReplication(ledgerId, policy(found), entries, !found.isClosed(), ensembles(found));
-        } catch (ExecutionException | TimeoutException e) {
-            if (e.getCause() != null && isMissing(e.getCause())) {
-                return new LedgerReplication(ledgerId, null, entries, false, Map.of());
-            }
-            throw ClusterErrors.unavailable("Ledger " + ledgerId + " cannot be looked up", e);
-        }
+        LedgerMetadata found = find(ledgerId, deadline);
+        return found == null
+                ? new LedgerReplication(ledgerId, null, entries, false, Map.of())
+                : new LedgerReplication(ledgerId, policy(found), entries, !found.isClosed(), ensembles(found));
     }
 
     /**

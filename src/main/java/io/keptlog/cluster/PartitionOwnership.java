@@ -44,6 +44,9 @@ final class PartitionOwnership implements LocalPartitions {
     private static final int RETRY_MAX_MILLIS = 200;
     private static final int OPEN_RETRY_MILLIS = 50;
 
+    /** Longer than nearly every move. */
+    static final int MOVE_MILLIS = 700;
+
     private static final int DRAIN_MILLIS = 2_000;
     private static final int PREPARE_MILLIS = 1_000;
     private static final int OPEN_ATTEMPTS = 5;
@@ -68,6 +71,7 @@ final class PartitionOwnership implements LocalPartitions {
     private final Map<String, PartitionSpec> locked = new ConcurrentHashMap<>();
 
     private volatile boolean closed;
+    private volatile Deadline moveEnds = Deadline.inMillis(0);
 
     PartitionOwnership(
             ClusterCatalog catalog, Brokers brokers, PartitionStorage storage, Successor successor, Executor executor) {
@@ -192,6 +196,7 @@ final class PartitionOwnership implements LocalPartitions {
             locked.remove(name);
             throw ClusterErrors.notPrimary();
         }
+        moveEnds = Deadline.inMillis(MOVE_MILLIS);
         try {
             OwnedLog log = storage.openLog(spec, catalog.policy(spec.ref()));
             return new OwnedPartition(log, () -> storage.openOffsets(spec, catalog.policy(spec.ref())));
@@ -314,7 +319,13 @@ final class PartitionOwnership implements LocalPartitions {
         }
     }
 
+    /** Whether a partition has just begun to come or go. */
+    boolean isMoving() {
+        return !moveEnds.passed();
+    }
+
     private void handOver(OwnedPartition partition, Deadline deadline) {
+        moveEnds = Deadline.inMillis(MOVE_MILLIS);
         try {
             release(partition, Deadline.inMillis(DRAIN_MILLIS));
             Broker next = brokers.preferredOwner(partition.name());

@@ -4,6 +4,7 @@ package io.keptlog.cluster;
 import io.keptlog.cluster.LedgerAppender.AddInterceptor;
 import io.keptlog.cluster.LedgerLog.TrimmedTail;
 import io.keptlog.cluster.OwnedLog.ReadOnlyLog;
+import io.keptlog.cluster.StoredFrame.Place;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
@@ -24,7 +25,6 @@ import io.keptlog.storage.frame.ProducerStates;
 import java.nio.charset.StandardCharsets;
 import java.time.InstantSource;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -37,17 +37,21 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
+import org.apache.bookkeeper.client.api.LedgerMetadata;
 import org.apache.bookkeeper.client.api.ReadHandle;
 import org.apache.bookkeeper.mledger.ManagedLedgerConfig;
 import org.apache.bookkeeper.mledger.ManagedLedgerInfo;
 import org.apache.bookkeeper.mledger.impl.ManagedLedgerImpl;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Creates, opens and deletes the ledgers and metadata of partitions. Opening a log fences its former owner, recovers the last ledger, finds the end of the log
  * and starts a new ledger. If there are too few bookies for a new ledger, the partition is opened read-only. Thread-safe.
  */
 final class PartitionStorage {
+    private static final Logger LOG = LoggerFactory.getLogger(PartitionStorage.class);
     private static final String RECORDS = ClusterMetadata.ROOT + "/partitions/";
     private static final int REHEARSALS = 10;
     private static final int REHEARSAL_MILLIS = 3_000;
@@ -143,7 +147,46 @@ final class PartitionStorage {
                     ErrorCode.PARTITION_NOT_FOUND, "Partition " + spec.ref() + " does not exist.", "partition_id");
         }
         PartitionRecord record = PartitionRecord.parse(stored.bytes());
-        requireNewestLedger(spec, record, deadline);
+        LedgerMetadata newest = newestLedger(spec, record, deadline);
+        EntryReader entries = entryReader(spec);
+        if (newest != null && newest.isClosed() && newest.getLastEntryId() >= 0) {
+            readEndsAhead(name, entries, new Place(record.newestLedger(), newest.getLastEntryId()), deadline);
+        }
+        OwnedLog log = null;
+        try {
+            log = openLog(spec, policy, record, entries, deadline);
+            return log;
+        } finally {
+            if (log == null) {
+                entries.close();
+            }
+        }
+    }
+
+    private EntryReader entryReader(PartitionSpec spec) {
+        return new EntryReader(client, spec.incarnation(), readMemory.arriving().share());
+    }
+
+    /** After a hand-over, the first and the last entry are known already, and can be read while the next ledger is created. */
+    private void readEndsAhead(String name, EntryReader entries, Place last, Deadline deadline) {
+        background.execute(() -> entries.readAhead(last, deadline));
+        background.execute(() -> {
+            try {
+                ManagedLedgerInfo info = client.managedLedgers().info(name, deadline);
+                long oldest =
+                        info == null || info.ledgers.isEmpty() ? Long.MAX_VALUE : info.ledgers.getFirst().ledgerId;
+                if (oldest <= last.ledgerId()) {
+                    entries.readAhead(new Place(oldest, 0), deadline);
+                }
+            } catch (KeptlogException e) {
+                LOG.debug("the first entry of {} was not read ahead: {}", name, e.reason());
+            }
+        });
+    }
+
+    private OwnedLog openLog(
+            PartitionSpec spec, QuorumPolicy policy, PartitionRecord record, EntryReader entries, Deadline deadline) {
+        String name = name(spec);
         // A managed ledger that is missing later is damage, and must not be replaced by an empty one.
         ManagedLedgerConfig config = ManagedLedgers.config(policy, record.openings() == 0);
         var interceptor = new AddInterceptor(config);
@@ -151,7 +194,7 @@ final class PartitionStorage {
         try {
             ManagedLedgerImpl ledger = client.managedLedgers().open(name, config, deadline);
             try {
-                return recover(spec, ledger, interceptor, deadline);
+                return recover(spec, ledger, interceptor, entries, deadline);
             } catch (RuntimeException e) {
                 // The library would return this instance to the next caller, however old it is by then.
                 ManagedLedgers.close(ledger, Deadline.inMillis(Limits.LEDGER_READ_MAX_MILLIS));
@@ -163,21 +206,18 @@ final class PartitionStorage {
                         ErrorCode.PARTITION_DAMAGED,
                         "The list of ledgers of partition " + spec.ref() + " is missing from the metadata store.");
             }
-            return openReadOnly(spec, shortage(spec, policy, e));
+            return openReadOnly(spec, entries, shortage(spec, policy, e));
         } catch (TimeoutException e) {
             throw ClusterErrors.unavailable("Partition " + spec.ref() + " could not be opened", e);
         }
     }
 
-    /** If BookKeeper does not know the last ledger, the library drops it from the list and continues without its entries. */
-    private void requireNewestLedger(PartitionSpec spec, PartitionRecord record, Deadline deadline) {
+    /** The newest ledger with messages; null if there is none any more. If BookKeeper has lost it, the library would drop it from the list and continue without its entries. */
+    private @Nullable LedgerMetadata newestLedger(PartitionSpec spec, PartitionRecord record, Deadline deadline) {
         long newest = record.newestLedger();
-        if (newest < 0
-                || client.ledgers(List.of(newest), Map.of(), deadline)
-                                .getFirst()
-                                .policy()
-                        != null) {
-            return;
+        LedgerMetadata found = newest < 0 ? null : client.find(newest, deadline);
+        if (newest < 0 || found != null) {
+            return found;
         }
         ManagedLedgerInfo info = client.managedLedgers().info(name(spec), deadline);
         if (info != null && info.ledgers.stream().anyMatch(ledger -> ledger.ledgerId == newest)) {
@@ -186,10 +226,15 @@ final class PartitionStorage {
                     "Ledger " + newest + " of partition " + spec.ref()
                             + " had messages, but BookKeeper does not know it any more.");
         }
+        return null;
     }
 
     private LedgerLog recover(
-            PartitionSpec spec, ManagedLedgerImpl ledger, AddInterceptor interceptor, Deadline deadline) {
+            PartitionSpec spec,
+            ManagedLedgerImpl ledger,
+            AddInterceptor interceptor,
+            EntryReader entries,
+            Deadline deadline) {
         // None of these needs the others, and each takes several round trips.
         CompletableFuture<Long> opening = inBackground(() -> countOpening(spec));
         var producers =
@@ -197,13 +242,8 @@ final class PartitionStorage {
         CompletableFuture<Optional<ProducerSnapshots.Snapshot>> snapshot =
                 inBackground(() -> Optional.ofNullable(producers.read()));
         TrimmedTail trimmed = TrimmedTail.read(ledger.getProperties(), spec.incarnation());
-        var reader = new LedgerReader(
-                client,
-                spec.incarnation(),
-                () -> ManagedLedgers.entries(ledger),
-                trimmed.chain(),
-                readMemory,
-                deadline);
+        var reader =
+                new LedgerReader(entries, () -> ManagedLedgers.entries(ledger), trimmed.chain(), readMemory, deadline);
         try {
             FrameChain tail = reader.openedAt();
             Slice.Gap before = beforeFirstMessage(spec, reader, trimmed, deadline);
@@ -357,7 +397,7 @@ final class PartitionStorage {
         throw ClusterErrors.unavailable("Partition " + spec.ref() + " could not be opened", failure);
     }
 
-    private OwnedLog openReadOnly(PartitionSpec spec, String shortage) {
+    private OwnedLog openReadOnly(PartitionSpec spec, EntryReader entryReader, String shortage) {
         var deadline = Deadline.inMillis(Limits.LEDGER_OPEN_MAX_MILLIS);
         ManagedLedgerInfo info = client.managedLedgers().info(name(spec), deadline);
         var entries = new TreeMap<Long, Long>();
@@ -370,7 +410,7 @@ final class PartitionStorage {
             }
         }
         TrimmedTail trimmed = TrimmedTail.read(info == null ? null : info.properties, spec.incarnation());
-        var reader = new LedgerReader(client, spec.incarnation(), () -> entries, trimmed.chain(), readMemory, deadline);
+        var reader = new LedgerReader(entryReader, () -> entries, trimmed.chain(), readMemory, deadline);
         try {
             Slice.Gap before = beforeFirstMessage(spec, reader, trimmed, deadline);
             return new ReadOnlyLog(

@@ -36,6 +36,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -53,10 +54,13 @@ final class ReplicaAuditor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaAuditor.class);
     private static final long ROUND_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final int LOOKUP_MILLIS = 5_000;
+    private static final int YIELD_STEP_MILLIS = 100;
+    private static final int YIELD_MAX_MILLIS = 5_000;
     private static final int LOGGED_RANGES_MAX = 20;
 
     private final LedgerClient client;
     private final Supplier<Collection<OwnedPartition>> partitions;
+    private final BooleanSupplier moving;
     private final Predicate<PartitionRef> guaranteed;
     private final RecoveryReports reports;
     private final InstantSource clock;
@@ -65,11 +69,13 @@ final class ReplicaAuditor implements AutoCloseable {
     private final AwayBookies away;
     private final long bytesPerSecond;
     private final Map<PartitionSpec, PartitionAudit> known = new ConcurrentHashMap<>();
+    private long yieldedMillis;
     private long paidNanos = System.nanoTime();
     private final PeriodicTask task = new PeriodicTask("replica-auditor", Duration.ofNanos(ROUND_NANOS), this::round);
 
     /**
      * @param partitions those that this broker owns
+     * @param moving whether partitions are coming or going; the audit waits meanwhile, for a few seconds in each round
      * @param guaranteed whether missing copies of a partition are restored
      * @param settled see {@link ReplicaRepair}
      * @param goneAfter a bookie that is away for this long is considered lost
@@ -77,6 +83,7 @@ final class ReplicaAuditor implements AutoCloseable {
     ReplicaAuditor(
             LedgerClient client,
             Supplier<Collection<OwnedPartition>> partitions,
+            BooleanSupplier moving,
             Predicate<PartitionRef> guaranteed,
             RecoveryReports reports,
             InstantSource clock,
@@ -85,6 +92,7 @@ final class ReplicaAuditor implements AutoCloseable {
             long bytesPerSecond) {
         this.client = client;
         this.partitions = partitions;
+        this.moving = moving;
         this.guaranteed = guaranteed;
         this.reports = reports;
         this.clock = clock;
@@ -107,6 +115,7 @@ final class ReplicaAuditor implements AutoCloseable {
 
     /** Guaranteed partitions come first, and again after each second that the others take. */
     private void round() {
+        yieldedMillis = 0;
         Collection<OwnedPartition> owned = partitions.get();
         known.keySet().retainAll(owned.stream().map(OwnedPartition::spec).collect(Collectors.toSet()));
         List<OwnedPartition> first =
@@ -124,7 +133,16 @@ final class ReplicaAuditor implements AutoCloseable {
         }
     }
 
+    /** A partition takes no writes while it moves, and its reads would queue behind those of the audit. */
+    private void yieldToMoves() {
+        while (yieldedMillis < YIELD_MAX_MILLIS && moving.getAsBoolean()) {
+            boolean ignored = Deadline.inMillis(YIELD_STEP_MILLIS).await(stopped);
+            yieldedMillis += YIELD_STEP_MILLIS;
+        }
+    }
+
     private void audit(OwnedPartition partition) {
+        yieldToMoves();
         if (stopped.getCount() == 0) {
             return;
         }

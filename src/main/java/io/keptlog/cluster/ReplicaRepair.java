@@ -141,6 +141,9 @@ final class ReplicaRepair {
                             return report(ledgers, incarnation, found, null);
                         }
                         step = Math.clamp(BYTES_AT_ONCE / header.frameLength(), 1, ENTRIES_AT_ONCE_MAX);
+                        if (ledger.open()) {
+                            step = Math.clamp(settledEntries(header, ledger.entries() - end, settledMicros), 1, step);
+                        }
                     }
                     found.add(one);
                 }
@@ -148,6 +151,12 @@ final class ReplicaRepair {
             }
         }
         return report(ledgers, incarnation, found, null);
+    }
+
+    /** Estimates how many of the remaining entries are old enough, because the others would be read in vain. */
+    private long settledEntries(FrameHeader previous, long remaining, long settledMicros) {
+        double oldMicros = (double) settledMicros - previous.appendTimeMicros();
+        return (long) (remaining * oldMicros / (oldMicros + TimeUnit.MICROSECONDS.convert(settled)));
     }
 
     /** Reads every copy of one entry. */

@@ -151,6 +151,7 @@ class ReplicaRepairTest {
         var auditor = new ReplicaAuditor(
                 broker.client,
                 () -> List.of(partition),
+                () -> false,
                 ref -> guaranteed,
                 reports,
                 InstantSource.system(),
