@@ -145,13 +145,17 @@ class ReplicaRepairTest {
     }
 
     private ReplicaAuditor startAuditor(LedgerLog log, boolean guaranteed) {
+        return startAuditor(log, guaranteed, false);
+    }
+
+    private ReplicaAuditor startAuditor(LedgerLog log, boolean guaranteed, boolean partitionsMove) {
         var partition = new OwnedPartition(log, () -> {
             throw new AssertionError("the auditor needs no offsets");
         });
         var auditor = new ReplicaAuditor(
                 broker.client,
                 () -> List.of(partition),
-                () -> false,
+                () -> partitionsMove,
                 ref -> guaranteed,
                 reports,
                 InstantSource.system(),
@@ -438,5 +442,21 @@ class ReplicaRepairTest {
         assertThat(last.streams()).hasSize(2);
         assertThat(last.lastCopies()).extracting(LastCopies::owner).containsExactly(PartitionStorage.name(spec));
         refused(ErrorCode.NOT_FOUND, () -> decommission.check("127.0.0.1:1", streams, deadline()));
+    }
+
+    @Test
+    void theAuditWaitsWhilePartitionsMoveButNotForEver() {
+        LedgerLog writer = broker.create(spec, POLICY);
+        append(writer, "message ", 3);
+        writer.close();
+        var later = Deadline.inMillis(4_000);
+        try (LedgerLog log = broker.reopen(spec, POLICY);
+                ReplicaAuditor auditor = startAuditor(log, false, true)) {
+            Awaitility.await("the first check")
+                    .atMost(Duration.ofSeconds(40))
+                    .until(() -> auditor.result(spec).counts().messages() == 3);
+
+            assertThat(later.passed()).isTrue();
+        }
     }
 }
