@@ -109,7 +109,7 @@ function showConsole({keepFocus = false} = {}) {
         'header',
         {class: 'top'},
         brand(),
-        h('div', {class: 'top-actions'}, h('a', {class: 'quiet-button', href: 'swagger-ui.html', 'aria-label': 'API reference'}, icon(ICONS.docs), h('span', {class: 'label'}, 'API')), themeButton(), h('a', {class: 'who', href: '#/tokens', title: 'Your access tokens'}, session.current().username), button('Log out', () => api.logOut(), {kind: 'quiet-button', picture: ICONS.leave, 'aria-label': 'Log out'})),
+        h('div', {class: 'top-actions'}, h('a', {class: 'quiet-button', href: 'swagger-ui.html', 'aria-label': 'API reference'}, icon(ICONS.docs), h('span', {class: 'label'}, 'API')), themeButton(), h('a', {class: 'quiet-button who', href: '#/tokens', title: 'Your access tokens', 'aria-label': `${session.current().username}: your access tokens`}, icon(ICONS.user), h('span', {class: 'label'}, session.current().username)), button('Log out', () => api.logOut(), {kind: 'quiet-button', picture: ICONS.leave, 'aria-label': 'Log out'})),
       ),
       h('nav', {class: 'side', 'aria-label': 'Main'}, list),
       main,

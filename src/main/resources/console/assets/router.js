@@ -49,7 +49,7 @@ export function router(routes, place) {
       const found = find(path);
       const content =
         found === null
-          ? {title: 'Page not found', node: h('div', {}, h('h1', {tabindex: '-1'}, 'Page not found'), h('p', {}, h('a', {href: '#/'}, 'Back to overview')))}
+          ? {title: 'Page not found', node: h('div', {}, h('h1', {tabindex: '-1'}, 'Page not found'), h('p', {}, h('a', {href: '#/'}, 'Back to the start page')))}
           : await found.page({params: found.params, query: new URLSearchParams(search), signal: stopped.signal, again: () => show({keepFocus: true})});
       if (!stopped.signal.aborted) {
         (samePath ? refill : fill)(place, content.node);
@@ -59,7 +59,7 @@ export function router(routes, place) {
     } catch (e) {
       if (!stopped.signal.aborted) {
         const title = headline(e);
-        fill(place, h('h1', {tabindex: '-1'}, title), errorBox(e), h('p', {}, h('a', {href: '#/'}, 'Back to overview')));
+        fill(place, h('h1', {tabindex: '-1'}, title), errorBox(e), h('p', {}, h('a', {href: '#/'}, 'Back to the start page')));
         document.title = `${title} · Keptlog`;
         shown = path;
       }

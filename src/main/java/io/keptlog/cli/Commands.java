@@ -102,6 +102,11 @@ public final class Commands {
                     + " Settings of the server look like --server.port=3000. 'keptlog --help' lists the commands.");
             return OptionalInt.of(CommandLine.ExitCode.USAGE);
         }
+        if (Set.of("server", "serve", "start", "run").contains(arguments[0])) {
+            System.err.println(
+                    "Unknown command '" + arguments[0] + "'. To start the server, run keptlog without a command.");
+            return OptionalInt.of(CommandLine.ExitCode.USAGE);
+        }
         // For an unknown command picocli suggests similar ones.
         return OptionalInt.of(commands(arguments).execute(arguments));
     }
@@ -180,7 +185,9 @@ public final class Commands {
             return StandardOutput.CLOSED;
         }
         System.err.println(Output.reason(failure));
-        return failure instanceof ServerRefused || failure instanceof UncheckedIOException
+        return failure instanceof ServerRefused
+                        || failure instanceof ServerCommand.Impossible
+                        || failure instanceof UncheckedIOException
                 ? ServerCommand.REFUSED
                 : ServerCommand.NO_ANSWER;
     }

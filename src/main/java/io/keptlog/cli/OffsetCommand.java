@@ -36,7 +36,7 @@ final class OffsetCommand {
         @ArgGroup(multiplicity = "1")
         ConsumerName consumer = new ConsumerName();
 
-        @Option(names = "--partition", paramLabel = "N", description = "Only this partition. Default: all partitions.")
+        @Option(names = "--partition", paramLabel = "N", description = "Only this partition instead of all.")
         @Nullable
         Integer partition;
 
@@ -45,6 +45,7 @@ final class OffsetCommand {
 
         /** Leaves out the partitions in which the consumer has not stored an offset. */
         ArrayNode storedOffsets(ServerClient client) throws IOException {
+            consumer.warnIfAlsoAGroup(client, topic);
             ArrayNode found = Output.JSON.createArrayNode();
             for (int one : topic.partitions(client, partition)) {
                 try {
@@ -90,7 +91,8 @@ final class OffsetCommand {
         @Parameters(
                 index = "2",
                 paramLabel = "OFFSET",
-                description = "The consumer continues after this offset. 'last' skips all existing messages.")
+                description =
+                        "The consumer continues after this offset, which needs --partition if there are several. 'last' skips all existing messages.")
         private String offset = "";
 
         @Override
@@ -133,7 +135,7 @@ final class OffsetCommand {
             topic.requireUnambiguous(client);
             ArrayNode offsets = storedOffsets(client);
             if (offsets.isEmpty()) {
-                throw new Misuse(consumer.id() + " has no stored offset in " + topic
+                throw new Impossible(consumer.id() + " has no stored offset in " + topic
                         + (partition == null ? "" : " partition " + partition) + ".");
             }
             for (JsonNode one : offsets) {

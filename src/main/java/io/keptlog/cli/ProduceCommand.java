@@ -12,6 +12,7 @@ import io.keptlog.domain.Limits;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.net.HttpURLConnection;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,6 +22,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -135,16 +137,30 @@ final class ProduceCommand extends ServerCommand {
         }
         if (key != null) {
             headers.put("Keptlog-Key", key);
+        } else if (partition != null) {
+            headers.put("Keptlog-Partition", partition.toString());
         } else {
-            int[] all = topic.partitions(client, partition);
-            if (all.length == 0) {
-                throw new Misuse("Topic " + topic + " has no partitions.");
-            }
-            headers.put(
-                    "Keptlog-Partition",
-                    Integer.toString(all[ThreadLocalRandom.current().nextInt(all.length)]));
+            headers.putAll(anyPartition(client));
         }
         return headers;
+    }
+
+    private Map<String, String> anyPartition(ServerClient client) throws IOException {
+        try {
+            int count = topic.partitionCount(client);
+            if (count == 0) {
+                throw new Impossible("Topic " + topic + " has no partitions.");
+            }
+            return Map.of(
+                    "Keptlog-Partition",
+                    Integer.toString(ThreadLocalRandom.current().nextInt(count)));
+        } catch (ServerRefused e) {
+            if (e.status() != HttpURLConnection.HTTP_FORBIDDEN) {
+                throw e;
+            }
+            // A user who may only send cannot count the partitions.
+            return Map.of("Keptlog-Key", UUID.randomUUID().toString());
+        }
     }
 
     /** −1 when the size is not known, as for a pipe. */

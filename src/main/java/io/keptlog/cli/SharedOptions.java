@@ -280,6 +280,13 @@ final class SharedOptions {
             }
         }
 
+        /** The arguments are valid and the server has answered, but there is nothing that the command could do. */
+        static final class Impossible extends IOException {
+            Impossible(String why) {
+                super(why);
+            }
+        }
+
         /** Invalid arguments. */
         static final class Misuse extends IOException {
             Misuse(String why) {
@@ -325,6 +332,9 @@ final class SharedOptions {
 
         void print(JsonNode response, Table table, Function<JsonNode, List<String>> row) {
             System.out.println(isJson() ? response.toString() : table.text(response, row));
+            if (!isJson() && response.isEmpty()) {
+                System.err.println("(none)");
+            }
         }
     }
 
@@ -361,15 +371,17 @@ final class SharedOptions {
             SharedOptions.requireUnambiguous(client, streamPath() + "/topics", "name", topic);
         }
 
+        int partitionCount(ServerClient client) throws IOException {
+            return client.get(path()).path("partitions_count").asInt();
+        }
+
         /** The given partition, or all partitions of the topic when it is null. */
         int[] partitions(ServerClient client, @Nullable Integer partition) throws IOException {
             if (partition != null) {
                 return new int[] {partition};
             }
             try {
-                return IntStream.range(
-                                0, client.get(path()).path("partitions_count").asInt())
-                        .toArray();
+                return IntStream.range(0, partitionCount(client)).toArray();
             } catch (ServerClient.ServerRefused e) {
                 if (e.status() == HttpURLConnection.HTTP_FORBIDDEN) {
                     System.err.println("You may not list the partitions of " + this + ". Choose one with --partition.");
@@ -408,6 +420,20 @@ final class SharedOptions {
 
         String id() {
             return group != null ? group : String.valueOf(consumer);
+        }
+
+        /** A consumer and a group can have the same name, but each has its own offsets. */
+        void warnIfAlsoAGroup(ServerClient client, TopicName topic) throws IOException {
+            if (group != null) {
+                return;
+            }
+            try {
+                client.get(topic.path() + ServerClient.path("consumer-groups", id()));
+                System.err.println(
+                        "Note: there is also a group " + id() + ", with its own offsets. To choose it, use --group.");
+            } catch (ServerClient.ServerRefused e) {
+                // There is no such group, or this user may not see it.
+            }
         }
 
         private String kind() {

@@ -114,7 +114,8 @@ final class TailCommand extends ServerCommand {
             return "kind=offset&value=" + from;
         }
         try {
-            return "kind=timestamp&value=" + ChronoUnit.MICROS.between(Instant.EPOCH, time(from));
+            return "kind=timestamp&value="
+                    + ChronoUnit.MICROS.between(Instant.EPOCH, time(from.replaceFirst(" ago$", "")));
         } catch (DateTimeParseException e) {
             throw new Misuse(
                     "--from must be first, an offset, a time such as 2026-11-30T16:00:00Z, or an age such as 15m.");

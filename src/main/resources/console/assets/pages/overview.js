@@ -19,7 +19,7 @@ export async function overviewPage({signal}) {
   const trouble = h('div', {});
   const faults = h('div', {});
   const plots = h('div', {class: 'plots'});
-  const node = h('div', {}, heading('Overview', {note: 'The last hour of this server. Times are in UTC.'}), faults, tiles, trouble, plots, state);
+  const node = h('div', {}, heading('Overview', {note: 'The last hour of this server, or the time since its start. Times are in UTC.'}), faults, tiles, trouble, plots, state);
   showPlots(plots, trouble, tiles, signal);
   repeat(signal, COUNTS_EVERY_MILLIS, () => showState(state, faults, signal));
   return {title: 'Overview', node};

@@ -4,7 +4,7 @@ import * as format from '../format.js';
 import {get, post} from '../api.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
-import {currentUser, may} from '../permissions.js';
+import {currentUser, inWords, may} from '../permissions.js';
 import {go} from '../router.js';
 import {clustered, optionsOfStreams} from '../server.js';
 import {NOT_AN_ID, button, dialog, empty, field, form, heading, input, listByName, notice, select} from '../ui.js';
@@ -18,9 +18,13 @@ export async function streamsPage({signal}) {
   try {
     streams = await get('/streams', {signal});
   } catch (e) {
-    const own = e.status === 403 ? await ownPlaces(signal) : [];
-    if (own.length === 0) {
+    if (e.status !== 403) {
       throw e;
+    }
+    const own = await ownPlaces(signal);
+    if (own.length === 0) {
+      const text = `Your permissions: ${inWords(currentUser().permissions)}. To open a topic here, ask an administrator for the permission to read it.`;
+      return {title: 'Streams', node: h('div', {}, heading('Streams'), empty('There is no stream or topic that you may see', text, h('a', {href: '#/tokens'}, 'Your access tokens')))};
     }
     const list = listByName('Streams and topics', [['Name', (p) => h('a', {class: 'strong', href: `#${p.at}`}, p.name)], ['Kind', (p) => p.kind]], own);
     return {title: 'Streams', node: h('div', {}, heading('Streams', {note: 'You may not list all streams. These are the streams and topics that you may see.'}), list)};

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,15 +40,38 @@ class OffsetCommandIT {
             assertThat(run(0, "consume s t --consumer c --follow --count 2")).containsExactly("b", "c");
 
             assertThat(run(0, "offset delete s t --consumer c")).hasSize(2);
-            assertThat(run(2, "offset delete s t --consumer c")).asString().contains("no stored offset");
+            assertThat(run(1, "offset delete s t --consumer c")).asString().contains("no stored offset");
             assertThat(run(0, "consume s t --consumer c --no-store")).containsExactly("a", "b", "c", "d");
 
             client.post(Client.topic("s", "t") + "/consumer-groups", "{'name': 'g'}");
             assertThat(run(0, "offset set s t last --group g"))
                     .map(line -> line.replaceAll(" +", " "))
                     .containsExactly("PARTITION STORED OFFSET NEWEST OFFSET", "0 2 2", "1 0 0");
+            assertThat(run(0, "offset show s t --consumer g")).asString().contains("use --group", "(none)");
             assertThat(run(0, "consume s t --group g")).isEmpty();
             assertThat(run(0, "tail s t --partition 1 --no-follow")).containsExactly("d");
+        }
+    }
+
+    @Test
+    void aUserWhoMayOnlySendNeedNotChooseAPartition(@TempDir Path directory) throws IOException {
+        try (ServerProcess server = ServerProcess.start(directory.resolve("data"))) {
+            port = server.port();
+            Client client = server.client();
+            client.createStream("s");
+            client.createTopic("s", "t", 3, "persisted");
+            client.createTopic("s", "empty", 0, "persisted");
+            client.post(
+                            "/users",
+                            "{'username': 'sender', 'password': '%s', 'permissions': {'global': {'send_messages': true}}}",
+                            Client.PASSWORD)
+                    .expect(200);
+            Path lines = Files.writeString(directory.resolve("lines"), "a\nb\n");
+
+            run(0, "produce s t " + lines + " --username sender");
+
+            assertThat(run(0, "consume s t --consumer c")).containsExactly("a", "b");
+            assertThat(run(1, "produce s empty " + lines)).asString().contains("has no partitions");
         }
     }
 

@@ -207,4 +207,17 @@ class ConsoleAccessIT extends ConsoleFixture {
         browser.find("main a", "only-this").click();
         browser.awaitText("table", "message 0");
     }
+
+    @Test
+    void aUserWhoMayOnlySendIsToldWhyThereIsNothingToSee() {
+        String[] path = topicWith("send-only", 0).split("/");
+        logInWith(
+                "sender",
+                "{'global': {}, 'streams': {'%s': {'topics': {'%s': {'send_messages': true}}}}}"
+                        .formatted(path[2], path[4]));
+        browser.awaitText("main", "send messages. To open a topic here");
+        assertThat(texts("main [role=alert]")).isEmpty();
+        browser.find("main a", "Your access tokens").click();
+        browser.awaitText("main", "No tokens");
+    }
 }
