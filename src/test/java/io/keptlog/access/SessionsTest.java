@@ -192,7 +192,7 @@ class SessionsTest {
     void aListThatOthersHaveFilledKeepsNobodyFromLoggingOutRefreshingOrBeingCreated() {
         long expiry = now.getEpochSecond() + Limits.SESSION_SECONDS;
         for (int i = 0; i < Limits.REVOKED_SESSIONS_MAX; i++) {
-            String id = "999." + i;
+            String id = "999." + UUID.randomUUID();
             catalog.change(state -> new CatalogChange.SessionRevoked(id, expiry));
         }
         String token = login();
