@@ -1231,7 +1231,7 @@ paths:
           $ref: "#/components/responses/Refused503"
         "507":
           $ref: "#/components/responses/Refused507"
-      summary: "Change a topic's name, compression, expiry or size limit"
+      summary: "Change a topic's name, expiry or size limit"
       tags:
       - Topics
     delete:
@@ -3696,7 +3696,7 @@ components:
           type:
           - string
           - "null"
-          description: none or gzip.
+          description: "none or gzip. It is only remembered: messages are never compressed."
           example: none
         max_topic_size:
           type:
@@ -5429,7 +5429,8 @@ components:
           type:
           - string
           - "null"
-          example: gzip
+          description: "none or gzip. It is only remembered: messages are never compressed."
+          example: none
         max_topic_size:
           description: "Bytes or a size. 0: the server's default."
           example: 10737418240

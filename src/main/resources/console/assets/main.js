@@ -57,6 +57,12 @@ function themeButton() {
   return element;
 }
 
+/** The next user begins at the start page. After an expired session, the same page is shown again. */
+function logOut() {
+  history.replaceState(null, '', '#/');
+  return api.logOut();
+}
+
 function brand() {
   return h('a', {class: 'brand', href: '#/'}, h('img', {src: 'assets/icon.svg', alt: '', width: 28, height: 28}), 'Keptlog');
 }
@@ -109,7 +115,7 @@ function showConsole({keepFocus = false} = {}) {
         'header',
         {class: 'top'},
         brand(),
-        h('div', {class: 'top-actions'}, h('a', {class: 'quiet-button', href: 'swagger-ui.html', 'aria-label': 'API reference'}, icon(ICONS.docs), h('span', {class: 'label'}, 'API')), themeButton(), h('a', {class: 'quiet-button who', href: '#/tokens', title: 'Your access tokens', 'aria-label': `${session.current().username}: your access tokens`}, icon(ICONS.user), h('span', {class: 'label'}, session.current().username)), button('Log out', () => api.logOut(), {kind: 'quiet-button', picture: ICONS.leave, 'aria-label': 'Log out'})),
+        h('div', {class: 'top-actions'}, h('a', {class: 'quiet-button', href: 'swagger-ui.html', 'aria-label': 'API reference'}, icon(ICONS.docs), h('span', {class: 'label'}, 'API')), themeButton(), h('a', {class: 'quiet-button who', href: '#/tokens', title: 'Your access tokens', 'aria-label': `${session.current().username}: your access tokens`}, icon(ICONS.user), h('span', {class: 'label'}, session.current().username)), button('Log out', logOut, {kind: 'quiet-button', picture: ICONS.leave, 'aria-label': 'Log out'})),
       ),
       h('nav', {class: 'side', 'aria-label': 'Main'}, list),
       main,

@@ -32,7 +32,7 @@ export const TOPIC_OPTIONS = {
   messages_required_to_save: {label: 'fsync after messages'},
   size_of_messages_required_to_save: {label: 'fsync after bytes'},
   preallocate_segments: {label: 'Reserve disk space in advance'},
-  compression_algorithm: {label: 'Compression'},
+  compression_algorithm: {label: 'Compression (only remembered, not applied)'},
   partition_resize_policy: {label: 'Changing the number of partitions'},
   replication_factor: {label: 'Replication factor'},
 };

@@ -59,7 +59,9 @@ final class ProduceCommand extends ServerCommand {
             description = "Choose the partition by this key; the same key always leads to the same partition.")
     private @Nullable String key;
 
-    @Option(names = "--whole", description = "Send each file as one message instead of each line.")
+    @Option(
+            names = "--whole",
+            description = "Send each file, or all of standard input, as one message instead of each line.")
     private boolean whole;
 
     @Option(
@@ -100,9 +102,6 @@ final class ProduceCommand extends ServerCommand {
         }
         if (key != null && !key.matches(PRINTABLE)) {
             throw nothingSent("--key must be printable ASCII without spaces at its ends");
-        }
-        if (whole && files.isEmpty()) {
-            throw nothingSent("--whole requires at least one file");
         }
         for (Path file : files) {
             if (!Files.isRegularFile(file) || !Files.isReadable(file)) {
@@ -145,9 +144,9 @@ final class ProduceCommand extends ServerCommand {
         return headers;
     }
 
-    private Map<String, String> anyPartition(ServerClient client) throws IOException {
+    private Map<String, String> anyPartition(ServerClient client) throws IOException, InterruptedException {
         try {
-            int count = topic.partitionCount(client);
+            int count = retried(Duration.ofSeconds(retrySeconds).toNanos(), () -> topic.partitionCount(client));
             if (count == 0) {
                 throw new Impossible("Topic " + topic + " has no partitions.");
             }
@@ -174,17 +173,27 @@ final class ProduceCommand extends ServerCommand {
 
     private void sendAll(Producer producer, Progress bar) throws IOException, InterruptedException {
         if (files.isEmpty()) {
-            sendLines(producer, System.in, "the input", bar);
+            sendInput(producer, System.in, "the input", bar);
         }
         for (Path file : files) {
             try (InputStream in = input(file.toString(), () -> Files.newInputStream(file))) {
-                if (whole) {
-                    send(producer, input(file.toString(), in::readAllBytes), 1, bar);
-                } else {
-                    sendLines(producer, in, file.toString(), bar);
-                }
+                sendInput(producer, in, file.toString(), bar);
             }
         }
+    }
+
+    private void sendInput(Producer producer, InputStream in, String source, Progress bar)
+            throws IOException, InterruptedException {
+        if (!whole) {
+            sendLines(producer, in, source, bar);
+            return;
+        }
+        byte[] all = input(source, () -> in.readNBytes(Limits.PAYLOAD_MAX_BYTES + 1));
+        if (all.length > Limits.PAYLOAD_MAX_BYTES) {
+            throw new Impossible("A message can have at most " + Output.size(Limits.PAYLOAD_MAX_BYTES) + ", but "
+                    + source + " is larger.");
+        }
+        send(producer, all, 1, bar);
     }
 
     private void sendLines(Producer producer, InputStream in, String source, Progress bar)
@@ -204,6 +213,31 @@ final class ProduceCommand extends ServerCommand {
             }
             throw new UncheckedIOException(
                     "Line " + (producer.sent() - before + 1) + " of " + source + " was refused. " + problem, e);
+        }
+    }
+
+    private interface Request<T> {
+        T send() throws IOException, InterruptedException;
+    }
+
+    /** Repeats a request for so long while the server is busy or not reachable. */
+    private static <T> T retried(long retryNanos, Request<T> request) throws IOException, InterruptedException {
+        var backoff = new Backoff();
+        long end = System.nanoTime() + retryNanos;
+        while (true) {
+            try {
+                return request.send();
+            } catch (ServerRefused e) {
+                if (!e.isTransient() || System.nanoTime() - end > 0) {
+                    throw e;
+                }
+                backoff.pause(e.retryAfterMillis());
+            } catch (IOException e) {
+                if (System.nanoTime() - end > 0) {
+                    throw e;
+                }
+                backoff.pause(0);
+            }
         }
     }
 
@@ -264,7 +298,6 @@ final class ProduceCommand extends ServerCommand {
         private final String path;
         private final Map<String, String> headers;
         private final long retryNanos;
-        private final Backoff backoff = new Backoff();
         private final String id = Long.toString(ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE));
         private long sent;
 
@@ -291,26 +324,15 @@ final class ProduceCommand extends ServerCommand {
             all.put("Keptlog-Producer-Id", id);
             all.put("Keptlog-Producer-Epoch", "0");
             all.put("Keptlog-Producer-Sequence", Long.toString(sent));
-            long end = System.nanoTime() + retryNanos;
-            while (true) {
-                try {
-                    JsonNode reply = client.send("POST", path, BodyPublishers.ofByteArray(body), all)
-                            .json();
-                    sent += messages;
-                    backoff.reset();
-                    return reply.path("confirmations").path(0);
-                } catch (ServerRefused e) {
-                    if (!e.isTransient() || System.nanoTime() - end > 0) {
-                        sent += e.storedLines();
-                        throw e;
-                    }
-                    backoff.pause(e.retryAfterMillis());
-                } catch (IOException e) {
-                    if (System.nanoTime() - end > 0) {
-                        throw e;
-                    }
-                    backoff.pause(0);
-                }
+            try {
+                JsonNode reply =
+                        retried(retryNanos, () -> client.send("POST", path, BodyPublishers.ofByteArray(body), all)
+                                .json());
+                sent += messages;
+                return reply.path("confirmations").path(0);
+            } catch (ServerRefused e) {
+                sent += e.storedLines();
+                throw e;
             }
         }
 

@@ -21,6 +21,7 @@ import tools.jackson.databind.JsonNode;
         footer = ServerCommand.EXIT_CODES,
         synopsisSubcommandLabel = "(create | list | delete)")
 final class TokenCommand {
+    private static final int DAYS_MAX = 36_500;
     private static final Table TOKENS = new Table("NAME", "EXPIRES");
 
     @Command(
@@ -33,8 +34,8 @@ final class TokenCommand {
             @Option(names = "--days", paramLabel = "N", description = "Lifetime in days. Default: it never expires.")
                     int days)
             throws IOException, InterruptedException {
-        if (days < 0) {
-            throw new ServerCommand.Misuse("--days must not be negative.");
+        if (days < 0 || days > DAYS_MAX) {
+            throw new ServerCommand.Misuse("--days must be between 0 (never expires) and " + DAYS_MAX + ".");
         }
         try (ServerClient client = server.connect()) {
             JsonNode created = client.json(

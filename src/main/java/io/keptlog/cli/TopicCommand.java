@@ -33,6 +33,7 @@ final class TopicCommand {
     private static final Table FLUSHED = new Table("PARTITION", "PERSISTED END");
     static final Table TOPICS =
             new Table("ID", "NAME", "PARTITIONS", "MESSAGES", "SIZE", "DURABILITY", "OFFSET DURABILITY");
+    private static final String COMPRESSION = "compression_algorithm";
     private static final Table OPTIONS = new Table("OPTION", "VALUE", "SOURCE");
     private static final Table PARTITIONS = new Table("PARTITION", "MESSAGES", "NEWEST OFFSET", "SEGMENTS", "SIZE");
     private static final Table CONSUMERS =
@@ -78,6 +79,7 @@ final class TopicCommand {
             throws IOException, InterruptedException {
         SharedOptions.requireName(topic.topic());
         requireUnit(options);
+        warnOfCompression(options);
         Map<String, String> chosen = new HashMap<>(options == null ? Map.of() : options);
         if (durability != null) {
             chosen.put(DURABILITY, durability);
@@ -107,6 +109,12 @@ final class TopicCommand {
     }
 
     /** The body of a request that creates a topic. */
+    private static void warnOfCompression(@Nullable Map<String, String> options) {
+        if (options != null && !options.getOrDefault(COMPRESSION, "none").equalsIgnoreCase("none")) {
+            System.err.println("Note: " + COMPRESSION + " is only remembered. Keptlog does not compress messages.");
+        }
+    }
+
     static Map<String, Object> newTopic(String name, int partitions, Map<String, String> options) {
         return Map.of("name", name, "partitions_count", partitions, "options", options);
     }
@@ -171,6 +179,9 @@ final class TopicCommand {
     }
 
     private static String readable(String key, String value) {
+        if (key.equals(COMPRESSION) && !value.equals("none")) {
+            return value + " (not applied)";
+        }
         if (!value.matches("[0-9]{1,18}")) {
             return value.equals(UNLIMITED) ? "unlimited" : value;
         }
@@ -250,6 +261,7 @@ final class TopicCommand {
             throws IOException, InterruptedException {
         SharedOptions.requireName(name);
         requireUnit(options);
+        warnOfCompression(options);
         Map<String, Object> changes = new HashMap<>();
         if (name != null) {
             changes.put("name", name);

@@ -47,6 +47,8 @@ import org.springframework.web.bind.annotation.RestController;
 @RestController
 @RequestMapping("/streams/{stream_id}/topics")
 class TopicController {
+    private static final String NOT_COMPRESSED = "none or gzip. It is only remembered: messages are never compressed.";
+
     private final CatalogService catalog;
     private final ResourceAccess resources;
 
@@ -90,7 +92,7 @@ class TopicController {
     }
 
     @Operation(
-            summary = "Change a topic's name, compression, expiry or size limit",
+            summary = "Change a topic's name, expiry or size limit",
             description =
                     "Needs manage_topic. Absent members stay unchanged; reset returns options to their default. An"
                             + " option that can only be set on creation is refused, and nothing changes.")
@@ -129,7 +131,7 @@ class TopicController {
             @NotNull @Schema(description = "1 to 255 bytes of UTF-8, without control characters.", example = "events")
                     String name,
             @Schema(description = "0 to 1000. Default 1.", example = "3") @Nullable Long partitionsCount,
-            @Schema(description = "none or gzip.", example = "none") @Nullable String compressionAlgorithm,
+            @Schema(description = NOT_COMPRESSED, example = "none") @Nullable String compressionAlgorithm,
             @Schema(
                             description = "Retention in microseconds. 0: the server's default. 18446744073709551615:"
                                     + " unlimited.",
@@ -171,7 +173,7 @@ class TopicController {
     @Schema(description = "Changes, each a member of its own. Null or absent members stay unchanged.")
     public record UpdateTopic(
             @Schema(example = "events") @Nullable String name,
-            @Schema(example = "gzip") @Nullable String compressionAlgorithm,
+            @Schema(description = NOT_COMPRESSED, example = "none") @Nullable String compressionAlgorithm,
             @Schema(description = "Microseconds or a time. 0: the server's default.", example = "604800000000")
                     @Nullable
                     OptionText messageExpiry,

@@ -124,7 +124,7 @@ function check({partition, from, value, until}, topic) {
       throw new Error(`"${time}" is not a date and time. Examples: 2026-12-31 10:00:00, 15m ago, 2h ago, now.`);
     }
   }
-  if (from === 'timestamp' && value !== '' && until !== '' && format.microsOf(value) > format.microsOf(until)) {
+  if (from === 'timestamp' && value !== '' && until !== '' && format.microsOf(value) >= format.microsOf(until)) {
     throw new Error('“From” must be earlier than “To”.');
   }
 }

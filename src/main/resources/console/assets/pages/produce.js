@@ -29,9 +29,11 @@ export async function producePage({params, query, signal}) {
   const original = query.has('copy') ? await messageAt(frame, query.get('copy'), signal) : null;
   const receipt = h('div', {'aria-live': 'polite'});
   const content = frame.topic.partitions.length === 0 ? empty('No partitions', 'Add a partition on the Settings tab to store messages.') : h('div', {class: 'columns wide-first'}, card('Message', produceForm(frame, receipt, original)), receipt);
-  fill(receipt, card('Receipt', h('p', {class: 'hint'}, 'Send a message to see how safely it was stored.')));
+  fill(receipt, noReceipt());
   return {title: `Produce to ${frame.topic.name}`, node: topicFrame(frame, '/produce', content)};
 }
+
+const noReceipt = () => card('Receipt', h('p', {class: 'hint'}, 'Send a message to see how safely it was stored.'));
 
 /** @param place partition and offset, as 2:4711 */
 async function messageAt(frame, place, signal) {
@@ -88,7 +90,11 @@ function produceForm(frame, receipt, original) {
       ),
     ],
     'Send',
-    (values) => send(frame, values, read(values.as), headers, receipt),
+    (values) => {
+      // The receipt of the previous message must not stand beside an error of this one.
+      fill(receipt, noReceipt());
+      return send(frame, values, read(values.as), headers, receipt);
+    },
     {label: 'Message'},
   );
 }

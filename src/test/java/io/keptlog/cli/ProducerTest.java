@@ -12,6 +12,8 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -21,6 +23,7 @@ import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Against a server that answers what it is told, or breaks the connection (status 0). */
 class ProducerTest {
@@ -108,5 +111,19 @@ class ProducerTest {
         assertThatThrownBy(() -> producer(Duration.ofSeconds(30)).send(new byte[] {1}, 1))
                 .isInstanceOf(ServerRefused.class)
                 .hasMessageContaining("until a restart");
+    }
+
+    @Test
+    void theCommandAlsoRetriesItsFirstQuestionAboutTheTopic(@TempDir Path directory) throws IOException {
+        answers.addAll(List.of(
+                new Told(503, "{\"code\":\"shutting_down\",\"reason\":\"later\"}"),
+                new Told(200, "{\"partitions_count\":1}"),
+                confirmed(0)));
+        String line = Files.writeString(directory.resolve("line"), "x\n").toString();
+        String url = "http://127.0.0.1:" + server.getAddress().getPort();
+
+        assertThat(Commands.run("produce", "s", "t", line, "--url", url, "--token-file", line))
+                .hasValue(0);
+        assertThat(answers).isEmpty();
     }
 }

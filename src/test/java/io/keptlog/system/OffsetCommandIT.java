@@ -71,6 +71,10 @@ class OffsetCommandIT {
             run(0, "produce s t " + lines + " --username sender");
 
             assertThat(run(0, "consume s t --consumer c")).containsExactly("a", "b");
+            assertThat(run(0, "topic create s z -c compression_algorithm=gzip"))
+                    .asString()
+                    .contains("does not compress");
+            assertThat(run(0, "topic show s z")).asString().contains("gzip (not applied)");
             assertThat(run(1, "produce s empty " + lines)).asString().contains("has no partitions");
         }
     }
