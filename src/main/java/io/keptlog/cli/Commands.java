@@ -171,7 +171,8 @@ public final class Commands {
             err.println((spec.subcommands().isEmpty() ? "Unexpected argument '" : "Unknown command '")
                     + unknown.getUnmatched().getFirst() + "'.");
         } else {
-            err.println(mistake.getMessage());
+            err.println(String.valueOf(mistake.getMessage())
+                    .replaceFirst("is not (a long|an int)$", "is not a whole number"));
         }
         UnmatchedArgumentException.printSuggestions(mistake, err);
         err.println("Usage: " + command.getHelp().synopsis(0).strip());

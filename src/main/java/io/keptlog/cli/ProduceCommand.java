@@ -224,7 +224,7 @@ final class ProduceCommand extends ServerCommand {
     private static <T> T retried(long retryNanos, Request<T> request) throws IOException, InterruptedException {
         var backoff = new Backoff();
         long end = System.nanoTime() + retryNanos;
-        while (true) {
+        for (boolean first = true; ; first = false) {
             try {
                 return request.send();
             } catch (ServerRefused e) {
@@ -235,6 +235,10 @@ final class ProduceCommand extends ServerCommand {
             } catch (IOException e) {
                 if (System.nanoTime() - end > 0) {
                     throw e;
+                }
+                if (first) {
+                    System.err.println(Output.reason(e) + " Retrying for "
+                            + Duration.ofNanos(retryNanos).toSeconds() + " s.");
                 }
                 backoff.pause(0);
             }

@@ -320,8 +320,8 @@ final class ServerClient implements AutoCloseable {
                 return code + " (" + status() + "): " + body.path("reason").asString("")
                         + (status() != HttpURLConnection.HTTP_UNAUTHORIZED
                                 ? ""
-                                : " Set your credentials with --username and --password-file, or"
-                                        + " KEPTLOG_CLIENT_USERNAME and KEPTLOG_CLIENT_PASSWORD.");
+                                : " The credentials come from --username and --password-file or --token-file, else from the profile in use"
+                                        + " ('keptlog profile list'), else from KEPTLOG_CLIENT_TOKEN, else from KEPTLOG_CLIENT_USERNAME and KEPTLOG_CLIENT_PASSWORD.");
             }
             // Tomcat rejects plain http on a TLS port itself, with this text.
             boolean needsTls = new String(answer.body(), StandardCharsets.ISO_8859_1).contains("requires TLS");

@@ -219,6 +219,7 @@ final class TopicCommand {
     void consumers(@Mixin ServerOptions server, @Mixin OutputOption output, @Mixin TopicName topic) throws IOException {
         try (ServerClient client = server.connect()) {
             JsonNode found = client.get(topic.path() + "/consumers");
+            topic.warnOfProblems(client);
             output.print(found, CONSUMERS.text(found.path("consumers"), TopicCommand::consumer));
             if (!output.isJson() && !found.path("consumers").isEmpty()) {
                 output.note("A consumer is listed only for the partitions in which it has stored an offset.");

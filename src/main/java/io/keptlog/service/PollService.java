@@ -194,7 +194,7 @@ public final class PollService {
         Slice slice = count == 0
                 ? nothing(from, request.visibility(), place.log())
                 : place.log().read(from, count, request.maxBytes(), request.visibility());
-        Gap gap = takenBack == null && request.expectsOffset() ? slice.gap() : takenBack;
+        Gap gap = takenBack != null ? takenBack : missed(request, slice);
         if (request.autoCommit() && slice.count() > 0 && request.isSatisfiedBy(slice, gap)) {
             commit(place, request.consumer(), slice.nextOffset() - 1);
         }
@@ -205,6 +205,12 @@ public final class PollService {
                 slice,
                 Math.max(0, slice.endOffset() - 1),
                 gap);
+    }
+
+    /** Who asks for the first or the last messages, or for a time, misses none that were deleted. But a hole that damage has left concerns everybody. */
+    private static @Nullable Gap missed(PollRequest request, Slice slice) {
+        Gap gap = slice.gap();
+        return gap != null && (request.expectsOffset() || gap.reason() == Gap.Reason.DAMAGE) ? gap : null;
     }
 
     /** The result of a poll with {@code count=0}, by which some clients only look at the current offset. */

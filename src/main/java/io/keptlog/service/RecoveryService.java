@@ -45,7 +45,8 @@ public final class RecoveryService {
         if (resolved == null) {
             throw new KeptlogException(
                     ErrorCode.NOT_FOUND,
-                    "Recovery report " + id + " not found. GET /recovery lists the reports.",
+                    "Recovery report " + id
+                            + " not found. GET /recovery lists the reports. So does 'keptlog recovery list'.",
                     "report_id");
         }
         String file = resolved.report().quarantineFile();

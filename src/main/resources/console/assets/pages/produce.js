@@ -58,7 +58,7 @@ function levels(frame) {
 function produceForm(frame, receipt, original) {
   const content = original === null ? new Uint8Array() : bytes.fromBase64(original.payload);
   const isText = bytes.kindOf(content) !== 'hex';
-  const payload = h('textarea', {name: 'payload', rows: 5, required: true, spellcheck: 'false', value: isText ? bytes.textOf(content) : bytes.hex(content)});
+  const payload = h('textarea', {name: 'payload', rows: 5, required: original === null || content.length > 0, spellcheck: 'false', value: isText ? bytes.textOf(content) : bytes.hex(content)});
   // A text area drops carriage returns, so an unedited copy is sent from the original bytes.
   const unedited = payload.value;
   const read = (as) => (isText && as === 'text' && payload.value === unedited ? content : READERS[as](payload.value));

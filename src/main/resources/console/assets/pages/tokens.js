@@ -4,6 +4,7 @@ import * as format from '../format.js';
 import {get, path, post, remove} from '../api.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
+import {currentUser} from '../permissions.js';
 import {button, card, confirmByName, copyButton, dialog, empty, field, form, heading, input, notice, select, table} from '../ui.js';
 
 const DAY_MICROS = 86_400_000_000n;
@@ -32,7 +33,7 @@ export async function tokensPage({signal, again}) {
             tokens,
           ),
         );
-  return {title: 'Your tokens', node: h('div', {}, heading('Your tokens', {actions: tokens.length > 0 ? [create()] : [], note: 'Applications use them instead of your password. They stay valid when you change it.'}), list)};
+  return {title: 'Your tokens', node: h('div', {}, heading('Your tokens', {actions: [h('a', {class: 'button', href: `#/users/${currentUser().id}`}, 'Your password and permissions'), ...(tokens.length > 0 ? [create()] : [])], note: 'Applications use them instead of your password. They stay valid when you change it.'}), list)};
 }
 
 function createToken(again) {

@@ -126,6 +126,8 @@ class CommandsIT {
                     .has("/gap/from_offset", DAMAGED_FRAME)
                     .has("/gap/to_offset", DAMAGED_FRAME + 1)
                     .has("/count", FRAMES - DAMAGED_FRAME - 1);
+            client.poll(TOPIC, "partition_id=0&kind=last&count=" + (FRAMES - DAMAGED_FRAME))
+                    .has("/gap/reason", "damage");
             client.produce(TOPIC, 0, "next").has("/confirmations/0/base_offset", FRAMES);
             assertThat(client.recoveryReports(0))
                     .filteredOn(r -> r.path("action").asString().equals("repaired"))

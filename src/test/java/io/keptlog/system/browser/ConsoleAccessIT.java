@@ -112,6 +112,8 @@ class ConsoleAccessIT extends ConsoleFixture {
         browser.find("h1", "Permission denied");
         browser.find("a.who").click();
         browser.awaitText("main", "No tokens");
+        browser.find("main a", "Your password and permissions").click();
+        browser.find("main button", "Change password");
     }
 
     @Test
