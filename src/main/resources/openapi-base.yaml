@@ -8,6 +8,7 @@ info:
   description: >-
     A message log over HTTP whose acknowledgements say which failures a message survives. Compatible with the HTTP API of Apache Iggy,
     with receipts, barriers and recovery reports added. To try the examples, log in with "Authorize", then create the stream and the topic, and send a message.
+    This page rounds numbers above 2^53 in responses, such as message IDs; curl and the console show all digits.
   license: {name: Apache-2.0, url: https://www.apache.org/licenses/LICENSE-2.0}
 servers:
   - {url: /}

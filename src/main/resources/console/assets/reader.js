@@ -100,7 +100,8 @@ export class MessageReader {
         most = size / 2n;
         continue;
       }
-      this.looked += end - start - BigInt(lane.ready.length);
+      // Offsets in a gap are no messages.
+      this.total -= end - start - BigInt(lane.ready.length);
       if (this.#backwards) {
         lane.to = start;
       } else {

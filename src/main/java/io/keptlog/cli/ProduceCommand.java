@@ -97,6 +97,9 @@ final class ProduceCommand extends ServerCommand {
         if (!ack.equals("replicated") && !ack.equals("none")) {
             throw nothingSent("--ack must be replicated or none. To wait for fsync, use --persisted");
         }
+        if (persisted && ack.equals("none")) {
+            throw nothingSent("use either --persisted or --ack none, not both");
+        }
         if (partition != null && key != null) {
             throw nothingSent("use either --partition or --key, not both");
         }

@@ -62,7 +62,8 @@ final class RecoveryCommand {
                     "POST", "/recovery/" + id + "/resolve?delete_quarantined=" + deleteQuarantined, Map.of());
             output.print(
                     resolved,
-                    "Resolved report " + id + ". This repairs nothing: use 'keptlog verify' to check for damage.");
+                    "Resolved report " + id
+                            + ". That only closes the report; 'keptlog verify' shows whether damage is left.");
         }
     }
 }

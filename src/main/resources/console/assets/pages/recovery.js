@@ -7,12 +7,14 @@ import {may} from '../permissions.js';
 import {button, dialog, empty, facts, form, heading, notice, pill} from '../ui.js';
 import {spaced} from '../words.js';
 
+/** Each takes a request. The others are shown by their IDs. */
+const NAMED_STREAMS_MAX = 50;
+
 export async function recoveryPage({signal, again}) {
   const reports = (await get('/recovery', {signal})).toReversed();
   const open = reports.filter((r) => r.open);
-  // Names are looked up for open reports only, which are few.
-  const ids = new Set(open.map((r) => r.stream_id).filter((id) => id !== null));
-  const streams = (await Promise.allSettled([...ids].map((id) => get(path`/streams/${id}`, {signal})))).map((read) => read.value);
+  const ids = [...new Set([...open, ...reports].map((r) => r.stream_id).filter((id) => id !== null))].slice(0, NAMED_STREAMS_MAX);
+  const streams = (await Promise.allSettled(ids.map((id) => get(path`/streams/${id}`, {signal})))).map((read) => read.value);
   return {
     title: 'Recovery',
     node: h(
@@ -60,7 +62,7 @@ function report(r, streams, again) {
       ['When', format.isoTime(r.time)],
       offsets && ['Offsets', offsets],
       positions && ['Bytes in the file', positions],
-      ['Acknowledged data affected', r.acknowledged_possible ? pill('possibly', 'warn') : 'no'],
+      ['Acknowledged data affected', r.acknowledged_possible ? [pill('assume yes', 'warn'), ' The server cannot know which of its replies arrived.'] : 'no'],
       r.quarantine_file && ['Copy in', h('span', {class: 'verbatim'}, r.quarantine_file)],
       r.resolved !== null && ['Resolved', format.isoTime(r.resolved)],
       ['Report ID', String(r.id)],
