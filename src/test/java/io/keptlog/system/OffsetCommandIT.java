@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
+import io.keptlog.system.harness.UnpackedJar;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -80,8 +81,8 @@ class OffsetCommandIT {
     }
 
     private List<String> run(int exitCode, String arguments) {
-        var command = new ArrayList<>(
-                List.of(ServerProcess.java(), "-jar", ServerProcess.jar().toString()));
+        var command = new ArrayList<>(List.of(ServerProcess.java()));
+        command.addAll(UnpackedJar.command());
         command.addAll(List.of(arguments.split(" ")));
         var process = new ProcessBuilder(command);
         process.environment().put("KEPTLOG_CLIENT_URL", "http://127.0.0.1:" + port);
