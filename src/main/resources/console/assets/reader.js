@@ -100,7 +100,7 @@ export class MessageReader {
         most = size / 2n;
         continue;
       }
-      // Offsets in a gap are no messages.
+      // Don't count offsets in a gap as messages.
       this.total -= end - start - BigInt(lane.ready.length);
       if (this.#backwards) {
         lane.to = start;

@@ -223,7 +223,7 @@ final class ProduceCommand extends ServerCommand {
         T send() throws IOException, InterruptedException;
     }
 
-    /** Repeats a request for so long while the server is busy or not reachable. */
+    /** Retries while the server is busy or not reachable, until the time is up. */
     private static <T> T retried(long retryNanos, Request<T> request) throws IOException, InterruptedException {
         var backoff = new Backoff();
         long end = System.nanoTime() + retryNanos;

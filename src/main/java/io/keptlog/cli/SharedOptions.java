@@ -433,6 +433,9 @@ final class SharedOptions {
                         "Note: there is also a group " + id() + ", with its own offsets. To choose it, use --group.");
             } catch (ServerClient.ServerRefused e) {
                 // There is no such group, or this user may not see it.
+                if (e.status() != HttpURLConnection.HTTP_NOT_FOUND && e.status() != HttpURLConnection.HTTP_FORBIDDEN) {
+                    throw e;
+                }
             }
         }
 

@@ -108,13 +108,13 @@ final class TopicCommand {
         }
     }
 
-    /** The body of a request that creates a topic. */
     private static void warnOfCompression(@Nullable Map<String, String> options) {
         if (options != null && !options.getOrDefault(COMPRESSION, "none").equalsIgnoreCase("none")) {
             System.err.println("Note: " + COMPRESSION + " is only remembered. Keptlog does not compress messages.");
         }
     }
 
+    /** The body of a request that creates a topic. */
     static Map<String, Object> newTopic(String name, int partitions, Map<String, String> options) {
         return Map.of("name", name, "partitions_count", partitions, "options", options);
     }

@@ -191,12 +191,14 @@ final class PartitionOwnership implements LocalPartitions {
             throw ClusterErrors.notPrimary();
         }
         // Before the request, whose answer may be lost.
-        locked.put(name, spec);
+        boolean isNewHere = locked.put(name, spec) == null;
         if (!brokers.lock(name)) {
             locked.remove(name);
             throw ClusterErrors.notPrimary();
         }
-        moveEnds = Deadline.inMillis(MOVE_MILLIS);
+        if (isNewHere) {
+            moveEnds = Deadline.inMillis(MOVE_MILLIS);
+        }
         try {
             OwnedLog log = storage.openLog(spec, catalog.policy(spec.ref()));
             return new OwnedPartition(log, () -> storage.openOffsets(spec, catalog.policy(spec.ref())));

@@ -207,7 +207,7 @@ public final class PollService {
                 gap);
     }
 
-    /** Who asks for the first or the last messages, or for a time, misses none that were deleted. But a hole that damage has left concerns everybody. */
+    /** Messages lost to damage are always reported. Deleted ones are reported only if the reader expected a certain offset. */
     private static @Nullable Gap missed(PollRequest request, Slice slice) {
         Gap gap = slice.gap();
         return gap != null && (request.expectsOffset() || gap.reason() == Gap.Reason.DAMAGE) ? gap : null;

@@ -148,6 +148,23 @@ class PartitionOwnershipTest {
     }
 
     @Test
+    void retriesOfAPartitionThatCannotBeOpenedAreNoMoves() throws Exception {
+        try (var cluster = new LocalCluster(directory, 2);
+                BookKeeperStore broker = cluster.openBroker("broker")) {
+            PartitionLog log = log(broker, createTopic(broker, 1, Map.of()));
+            append(log, "stored");
+            cluster.bookies().forEach(LocalBookie::close);
+            broker.ownership().dropAll();
+
+            // Otherwise the audit of all other partitions would wait for it in every round.
+            Awaitility.await("no move")
+                    .atMost(Duration.ofSeconds(30))
+                    .during(Duration.ofSeconds(3))
+                    .until(() -> !broker.ownership().isMoving());
+        }
+    }
+
+    @Test
     void aStoredWriteIsNeverReportedAsNotStoredWhenItsPartitionCannotBeOpenedAgain() throws Exception {
         try (var cluster = new LocalCluster(directory, 2);
                 BookKeeperStore broker = cluster.openBroker("broker")) {
