@@ -9,6 +9,7 @@ import io.keptlog.config.ServerConfiguration;
 import io.keptlog.config.ServerLifecycle;
 import io.keptlog.config.StartFailure;
 import io.keptlog.config.StartupChecks;
+import io.keptlog.domain.Shutdown;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
@@ -47,7 +48,7 @@ public class Keptlog {
             if (e.getClass().getName().endsWith("AbandonedRunException")) {
                 throw e;
             }
-            if (isStopping()) {
+            if (Shutdown.hasBegun()) {
                 LoggerFactory.getLogger(Keptlog.class).info("Stopped during startup: {}", e.toString());
                 return;
             }
@@ -73,18 +74,6 @@ public class Keptlog {
             }
         });
         server.run(args);
-    }
-
-    /** Whether the JVM is shutting down: then an interrupted start is not a failure. */
-    private static boolean isStopping() {
-        var probe = new Thread(() -> {});
-        try {
-            Runtime.getRuntime().addShutdownHook(probe);
-            Runtime.getRuntime().removeShutdownHook(probe);
-            return false;
-        } catch (IllegalStateException e) {
-            return true;
-        }
     }
 
     /** The server with its startup checks and its store, not yet running. */

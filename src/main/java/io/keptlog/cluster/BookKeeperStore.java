@@ -44,6 +44,8 @@ public final class BookKeeperStore implements AutoCloseable {
     private static final int HANDOVER_MILLIS = 5_000;
     private static final int JOIN_MILLIS = 8_000;
     private static final int COMMAND_SESSION_MILLIS = 10_000;
+    /** ZooKeeper may be starting at the same time, and the first TLS handshake of a JVM can take longer than a short session. */
+    private static final int CONNECT_MILLIS = 60_000;
 
     private final ClusterMetadata metadata;
     private final SharedSecrets secrets;
@@ -122,8 +124,8 @@ public final class BookKeeperStore implements AutoCloseable {
      * @throws KeptlogException QUORUM_UNAVAILABLE: the metadata store or BookKeeper does not answer; nothing is left running
      */
     public static BookKeeperStore open(ClusterSettings settings, InstantSource clock) {
-        var metadata = new ClusterMetadata(
-                settings.metadataUri(), (int) settings.sessionTimeout().toMillis());
+        var metadata = ClusterMetadata.await(
+                settings.metadataUri(), (int) settings.sessionTimeout().toMillis(), Deadline.inMillis(CONNECT_MILLIS));
         LedgerClient client = null;
         try {
             client = new LedgerClient(

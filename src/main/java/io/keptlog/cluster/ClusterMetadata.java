@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster;
 
+import com.google.common.base.Throwables;
 import com.google.common.collect.Iterables;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Shutdown;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -28,6 +31,7 @@ import org.apache.pulsar.metadata.api.Stat;
 import org.apache.pulsar.metadata.api.extended.CreateOption;
 import org.apache.pulsar.metadata.api.extended.MetadataStoreExtended;
 import org.apache.pulsar.metadata.impl.ZKMetadataStore;
+import org.apache.zookeeper.KeeperException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,6 +66,24 @@ final class ClusterMetadata implements AutoCloseable {
         this(connect(uri, sessionTimeoutMillis));
     }
 
+    /** Tries again until the deadline, or until the JVM stops. One attempt takes as long as a session may be silent. */
+    static ClusterMetadata await(String uri, int sessionTimeoutMillis, Deadline deadline) {
+        while (true) {
+            try {
+                return new ClusterMetadata(uri, sessionTimeoutMillis);
+            } catch (KeptlogException e) {
+                if (!isUnreachable(e) || deadline.passed() || Shutdown.hasBegun()) {
+                    throw e;
+                }
+                LOG.warn("The metadata store {} does not answer yet. Trying again.", uri);
+            }
+        }
+    }
+
+    private static boolean isUnreachable(Exception failure) {
+        return Throwables.getRootCause(failure) instanceof KeeperException.ConnectionLossException;
+    }
+
     ClusterMetadata(MetadataStoreExtended store) {
         this.store = store;
     }
@@ -78,7 +100,12 @@ final class ClusterMetadata implements AutoCloseable {
                             .batchingEnabled(false)
                             .build());
         } catch (MetadataStoreException e) {
-            throw ClusterErrors.unavailable("Cannot connect to the metadata store " + uri, new ExecutionException(e));
+            Throwable why = isUnreachable(e)
+                    ? new IOException(
+                            "no answer. Check that ZooKeeper runs at this address, and that TLS is set up on both sides or on neither",
+                            e)
+                    : e;
+            throw ClusterErrors.unavailable("Cannot connect to the metadata store " + uri, new ExecutionException(why));
         }
     }
 

@@ -172,9 +172,21 @@ final class Adversary {
             }
             case LOSE -> {
                 cluster.lose(name);
-                back(cluster.part(cluster.addBookie()));
+                String successor = addUndisturbedBookie();
+                try {
+                    back(cluster.part(successor));
+                } finally {
+                    give(successor);
+                }
             }
         }
+    }
+
+    /** Other lanes must leave it alone until it serves: a bookie whose first start fails leaves a broken cookie, and never starts again. */
+    private synchronized String addUndisturbedBookie() throws IOException {
+        String name = cluster.addBookie();
+        disturbed.add(name);
+        return name;
     }
 
     /** Returns what ends it. */
@@ -208,7 +220,8 @@ final class Adversary {
             part.start();
         }
         if (!part.awaitReady(0)) {
-            known.violation("not back within " + BACK_SECONDS + " s: " + part.name());
+            known.violation("not back within " + BACK_SECONDS + " s: " + part.name() + ", whose log ends with\n"
+                    + part.lastLines());
         }
     }
 

@@ -317,6 +317,10 @@ final class ChaosCluster implements AutoCloseable {
             return process().log().contains(text);
         }
 
+        String lastLines() {
+            return process().tail();
+        }
+
         boolean alive() {
             return process != null && process.isAlive();
         }

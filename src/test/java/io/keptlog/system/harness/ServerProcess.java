@@ -225,7 +225,8 @@ public final class ServerProcess implements AutoCloseable {
         }
     }
 
-    private String tail() {
+    /** The end of its log. */
+    public String tail() {
         String text = log();
         return text.substring(Math.max(0, text.length() - 4000));
     }
