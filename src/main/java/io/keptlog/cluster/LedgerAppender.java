@@ -475,7 +475,7 @@ final class LedgerAppender implements AddEntryCallback {
                 confirmedFrames.incrementAndGet();
                 append.answer.complete(frame);
             } else {
-                state = State.FENCED;
+                fence();
                 append.answer.completeExceptionally(unknown("an answer came out of order"));
             }
             answered();
@@ -525,9 +525,13 @@ final class LedgerAppender implements AddEntryCallback {
                     default -> ledger.getState().isFenced();
                 };
         if (unusable && state != State.CLOSED) {
-            state = State.FENCED;
-            watch.tell();
+            fence();
         }
+    }
+
+    private void fence() {
+        state = State.FENCED;
+        watch.end(ClusterErrors::notPrimary);
     }
 
     /**
@@ -543,7 +547,7 @@ final class LedgerAppender implements AddEntryCallback {
                     && System.nanoTime() - drainingSinceNanos
                             > TimeUnit.MILLISECONDS.toNanos(Limits.LEDGER_DRAIN_MAX_MILLIS)) {
                 // The library has lost an answer. The next opening finds out what is stored.
-                state = State.FENCED;
+                fence();
             }
             if (state == State.STALLED) {
                 if (shortage == null) {
@@ -594,7 +598,7 @@ final class LedgerAppender implements AddEntryCallback {
             sendShared();
             state = State.CLOSED;
             changed.signalAll();
-            watch.tell();
+            watch.end(ClusterErrors::notPrimary);
         } finally {
             lock.unlock();
         }

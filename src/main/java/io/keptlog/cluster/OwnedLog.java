@@ -139,7 +139,7 @@ abstract class OwnedLog implements PartitionLog, LedgerSyncTarget, AutoCloseable
         @Override
         public void close() {
             reader.close();
-            watch.tell();
+            watch.end(ClusterErrors::notPrimary);
         }
     }
 }

@@ -2,11 +2,14 @@
 package io.keptlog.storage;
 
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.KeptlogException;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Wakes up readers when new messages become visible, or when the log is closed.
@@ -18,6 +21,7 @@ public final class TailWatch {
     private final Runnable whenWatched;
     private final AtomicBoolean armed = new AtomicBoolean();
     private final Set<Runnable> watchers = ConcurrentHashMap.newKeySet(1);
+    private volatile @Nullable Supplier<KeptlogException> ended;
 
     /** For a log that calls {@link #tell} itself. */
     public TailWatch() {
@@ -61,6 +65,12 @@ public final class TailWatch {
         }
     }
 
+    /** Call when this end will never move again, although the partition's may. {@link #awaitBeyond} then throws instead of sleeping. */
+    public void end(Supplier<KeptlogException> why) {
+        ended = why;
+        tell();
+    }
+
     /**
      * Waits until the end lies beyond {@code known}. An interrupt does not end the wait; the flag is restored.
      *
@@ -75,6 +85,10 @@ public final class TailWatch {
             arm();
             long now = end.getAsLong();
             while (now <= known && !deadline.passed()) {
+                Supplier<KeptlogException> why = ended;
+                if (why != null) {
+                    throw why.get();
+                }
                 LockSupport.parkNanos(this, deadline.remainingNanos());
                 interrupted |= Thread.interrupted();
                 arm();

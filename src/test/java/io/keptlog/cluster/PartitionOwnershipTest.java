@@ -17,11 +17,13 @@ import io.keptlog.domain.ClusterView.BookieView;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
+import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.TailWatch;
 import io.keptlog.system.harness.Await;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
@@ -35,6 +37,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
@@ -137,6 +140,37 @@ class PartitionOwnershipTest {
                 Awaitility.await("half of the partitions for each broker")
                         .atMost(Duration.ofSeconds(100))
                         .until(() -> List.of(owned(first), owned(second)), is(List.of(EVEN, ODD)));
+            }
+        }
+    }
+
+    /** Each broker asks the owner again after 10 s, which must not be what wakes its readers. */
+    @Test
+    void readersWhoWaitOnAnyBrokerGetTheFirstMessageAfterAMoveAtOnce() throws Exception {
+        try (var cluster = new LocalCluster(directory, 2);
+                BookKeeperStore first = cluster.openBroker("first")) {
+            PartitionRef topic = createTopic(first, 1, Map.of());
+            append(log(first, topic), "before");
+            try (BookKeeperStore second = cluster.openBroker("second");
+                    var readers = Executors.newVirtualThreadPerTaskExecutor()) {
+                Awaitility.await("the first one knows the second one")
+                        .until(() -> first.replication().brokers().size() == 2);
+                var ends = new ArrayList<Future<Long>>();
+                for (BookKeeperStore broker : List.of(first, second)) {
+                    PartitionLog log = log(broker, topic);
+                    ends.add(readers.submit(() -> log.watch(Visibility.TOPIC)
+                            .awaitBeyond(1, () -> log.status().visibleEnd(), Deadline.inMillis(30_000))));
+                }
+                TailWatch atOwner =
+                        first.ownership().open().iterator().next().log().watch(Visibility.TOPIC);
+                Awaitility.await("the owner is asked").until(atOwner::isWatched);
+
+                first.handOver();
+                append(log(second, topic), "after");
+
+                for (Future<Long> end : ends) {
+                    assertThat(end.get(4, TimeUnit.SECONDS)).isEqualTo(2);
+                }
             }
         }
     }

@@ -385,7 +385,7 @@ public abstract class PartitionLogContract {
         try (ExecutorService pool = Executors.newVirtualThreadPerTaskExecutor()) {
             Future<Long> waiter = waiter(pool, log, 0, Visibility.TOPIC);
             delete(log);
-            assertThatThrownBy(() -> waiter.get(20, TimeUnit.SECONDS))
+            assertThatThrownBy(() -> waiter.get(5, TimeUnit.SECONDS))
                     .hasCauseInstanceOf(KeptlogException.class)
                     .cause()
                     .extracting(e -> ((KeptlogException) e).code())
