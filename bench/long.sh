@@ -25,7 +25,9 @@ try bench/handover.sh
 try bench/compose.sh distribution
 try bench/runbooks.py
 try docker build -t keptlog .
+try bench/scale.sh -Dit.test=ImageIT
 try bench/compose.sh
+try mvn -B -ntp -Pdist,ci verify -Dtest=NoSuch -Dsurefire.failIfNoSpecifiedTests=false -Dit.test=DebianPackageIT
 for fault in kills cuts syncs full; do
     try bench/faults.sh "$fault" "$minutes"
 done

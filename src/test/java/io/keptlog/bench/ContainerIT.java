@@ -2,18 +2,12 @@
 package io.keptlog.bench;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeFalse;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.keptlog.bench.ClosedLoop.Result;
-import io.keptlog.cluster.dev.FreePorts;
-import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.MemoryGroup;
 import io.keptlog.system.harness.MemoryGroup.Usage;
-import io.keptlog.system.harness.PastedCommands;
 import io.keptlog.system.harness.ServerProcess;
-import io.keptlog.system.harness.Shell;
 import io.keptlog.system.harness.UnpackedJar;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -30,9 +24,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BinaryOperator;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import java.util.zip.CRC32;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -43,8 +34,7 @@ import tools.jackson.databind.json.JsonMapper;
 /**
  * What the container image runs, in the memory that a container has: the unpacked jar, the JVM's settings and the health check of
  * {@code Dockerfile}, in a memory control group of 512 MiB. It serves a log that is larger than that, and stops within the time that
- * container engines wait. Needs root. For a longer log: {@code -Dcontainer.gib=4}. Where there is a container engine with
- * the base images, the image itself is built and tried as well.
+ * container engines wait. Needs root. For a longer log: {@code -Dcontainer.gib=4}.
  */
 @Tag("long")
 @Tag("root")
@@ -63,9 +53,6 @@ class ContainerIT {
 
     private static final Path LOG =
             ServerProcess.jar().resolveSibling("system-tests").resolve("container.log");
-
-    private static final String IMAGE = "keptlog-readme-test";
-    private static final Pattern BASE_IMAGE = Pattern.compile("(?m)^FROM (\\S+/\\S+)");
 
     @TempDir(factory = TargetDirectory.class)
     Path directory;
@@ -102,60 +89,6 @@ class ContainerIT {
         } finally {
             report.forEach(System.out::println);
         }
-    }
-
-    /** README's docker lines as they are, except for names and the port. */
-    @Test
-    void theImageOfTheReadmeKeepsMessagesWhenItIsKilled() throws IOException {
-        String engine = Stream.of("docker", "podman")
-                .filter(name -> Shell.has(name) && Shell.tryRun(name, "info").exitCode() == 0)
-                .findFirst()
-                .orElse("");
-        assumeFalse(engine.isEmpty(), "skipped: neither docker nor podman runs here");
-        for (String image : BASE_IMAGE
-                .matcher(Files.readString(Path.of("Dockerfile")))
-                .results()
-                .map(from -> from.group(1))
-                .toList()) {
-            assumeTrue(
-                    Shell.tryRun(engine, "image", "inspect", image).exitCode() == 0,
-                    "skipped: needs the base image, see " + engine + " pull " + image);
-        }
-        String address = "127.0.0.1:" + FreePorts.next();
-        List<String> lines = PastedCommands.single(Path.of("README.md")).stream()
-                .filter(line -> line.startsWith("docker "))
-                .map(line -> line.replace("docker ", engine + " ")
-                        .replace("keptlog", IMAGE)
-                        .replace("127.0.0.1:3000", address))
-                .toList();
-        assertThat(lines).hasSize(2);
-        Shell.run("bash", "-c", lines.get(0));
-        try {
-            Shell.run("bash", "-c", lines.get(1).replace(" run ", " run --detach "));
-            Client client = clientOf(engine, address);
-            String topic = client.newTopic(1, "durability", "persisted");
-            client.produce(topic, 0, "kept");
-            Shell.run(engine, "kill", IMAGE);
-            Shell.run(engine, "start", IMAGE);
-            assertThat(clientOf(engine, address).poll(topic, "").payloads()).containsExactly("kept");
-        } finally {
-            Shell.tryRun(engine, "rm", "--force", IMAGE);
-            Shell.tryRun(engine, "volume", "rm", IMAGE);
-            Shell.tryRun(engine, "rmi", IMAGE);
-        }
-    }
-
-    /** Waits until the container is ready, and logs in with the password in its log. */
-    private static Client clientOf(String engine, String address) {
-        Client stranger = new Client("http://" + address).as(null);
-        Await.until(
-                "the container is ready",
-                Duration.ofMinutes(2),
-                () -> stranger.get("/actuator/health/readiness").status() == 200);
-        Matcher password =
-                Pattern.compile("created user 'iggy' with password (\\S+)").matcher(Shell.run(engine, "logs", IMAGE));
-        assertThat(password.find()).isTrue();
-        return stranger.as("iggy", password.group(1));
     }
 
     private String memory() {

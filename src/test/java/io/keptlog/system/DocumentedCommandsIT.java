@@ -8,7 +8,6 @@ import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -164,15 +163,19 @@ class DocumentedCommandsIT {
                 .filter(command -> command.contains("bin/keptlog"))
                 .toList();
         assertThat(commands).hasSize(3);
-        List<Shell.Outcome> outcomes = new ArrayList<>();
-        for (String command : commands) {
-            String limited = "timeout 20 bash -c '" + command + "'";
-            outcomes.add(PastedCommands.run("README.md", limited, directory, server));
-        }
-        assertThat(outcomes.get(0).exitCode()).isEqualTo(TIMED_OUT);
-        assertThat(outcomes.get(1).exitCode()).isEqualTo(TIMED_OUT);
-        assertThat(outcomes.get(1).output()).contains("GET /about");
-        assertThat(outcomes.get(2).exitCode()).as(outcomes.get(2).output()).isZero();
-        assertThat(outcomes.get(2).output()).containsPattern("power loss +kept +0 ");
+        // The first two never end by themselves. The last line fails if the producer has ended.
+        String script =
+                """
+                timeout 120 bash -c '%s' > producer.log 2>&1 &
+                grep -m 1 'GET /about' < <(timeout 120 %s)
+                %s
+                kill %%1
+                """
+                        .formatted(commands.toArray());
+
+        Shell.Outcome outcome = PastedCommands.run("README.md", script, directory, server);
+
+        assertThat(outcome.exitCode()).as(outcome.output()).isZero();
+        assertThat(outcome.output()).contains("GET /about").containsPattern("power loss +kept +0 ");
     }
 }
