@@ -30,7 +30,6 @@ import java.time.InstantSource;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.Callable;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
@@ -223,10 +222,9 @@ final class RepairCommand implements Callable<Integer> {
     }
 
     private static String describe(RepairPlan plan) {
-        String lost = plan.lost().stream().map(range -> range.text()).collect(Collectors.joining(", ", "offset ", ""));
         return "partition " + plan.spec().ref() + ": " + plan.damage()
                 + "\nKept: " + Output.count(plan.keptMessages(), "message") + ", " + Output.size(plan.keptBytes())
-                + ".\nLost: " + (plan.lost().isEmpty() ? "nothing" : lost)
+                + ".\nLost: " + plan.lostText()
                 + ".\nThe next message gets offset " + plan.endOffset() + "."
                 + (plan.lost().stream().anyMatch(range -> range.toOffset() > plan.endOffset())
                         ? "\nWarning: lost offsets are given to new messages. Reset consumers that remember offsets"

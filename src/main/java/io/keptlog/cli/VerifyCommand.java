@@ -4,6 +4,7 @@ package io.keptlog.cli;
 import io.keptlog.cli.Output.Progress;
 import io.keptlog.cli.SharedOptions.DataDirOption;
 import io.keptlog.cli.SharedOptions.OutputOption;
+import io.keptlog.domain.Offsets;
 import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.tools.Verifier;
@@ -81,8 +82,7 @@ final class VerifyCommand implements Callable<Integer> {
                 .append("  ")
                 .append(finding.found().name().toLowerCase(Locale.ROOT));
         if (finding.fromOffset() >= 0) {
-            line.append("  from offset ").append(finding.fromOffset());
-            line.append(finding.toOffset() < 0 ? "" : " to " + finding.toOffset() + " (exclusive)");
+            line.append("  ").append(Offsets.text(finding.fromOffset(), finding.toOffset()));
         }
         return line.append("  ")
                 .append(finding.file())

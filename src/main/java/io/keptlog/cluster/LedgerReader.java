@@ -6,6 +6,7 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
+import io.keptlog.domain.Offsets;
 import io.keptlog.domain.message.RecordLayout;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
@@ -253,8 +254,7 @@ final class LedgerReader implements AutoCloseable {
 
     private static KeptlogException damaged(long from, long to) {
         return new KeptlogException(
-                ErrorCode.PARTITION_DAMAGED,
-                "Offsets " + from + " to " + (to - 1) + " are missing from their ledgers.");
+                ErrorCode.PARTITION_DAMAGED, "The ledgers are missing " + Offsets.text(from, to) + ".");
     }
 
     static KeptlogException noMemory() {

@@ -14,6 +14,7 @@ import io.keptlog.domain.DepthReport.RepairReport;
 import io.keptlog.domain.DepthReport.StreamDepth;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
+import io.keptlog.domain.Offsets;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.PeriodicTask;
@@ -261,12 +262,12 @@ final class ReplicaAuditor implements AutoCloseable {
         if (!now.failures().isEmpty() && !now.failures().equals(failuresBefore)) {
             LOG.warn(
                     "partition {}: {} messages have fewer copies than their write quorum, and these could not be"
-                            + " restored yet: offsets {}{}: {}",
+                            + " restored yet: {}{}: {}",
                     spec.ref(),
                     now.counts().belowWriteQuorum(),
                     now.ranges().stream()
                             .limit(LOGGED_RANGES_MAX)
-                            .map(r -> r.fromOffset() + " to " + r.toOffset())
+                            .map(r -> Offsets.text(r.fromOffset(), r.toOffset()))
                             .collect(Collectors.joining(", ")),
                     now.ranges().size() > LOGGED_RANGES_MAX ? ", …" : "",
                     String.join(" ", now.failures()));
@@ -283,10 +284,9 @@ final class ReplicaAuditor implements AutoCloseable {
                 + " of ledger " + range.ledgerId() + ", and all bookies have answered.";
         if (first) {
             LOG.error(
-                    "partition {}: offsets {} to {} are lost: {}",
+                    "partition {}: lost {}: {}",
                     spec.ref(),
-                    range.fromOffset(),
-                    range.toOffset(),
+                    Offsets.text(range.fromOffset(), range.toOffset()),
                     detail);
         }
         try {

@@ -7,6 +7,7 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Offsets;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.PeriodicTask;
@@ -190,12 +191,11 @@ public final class RetentionService implements AutoCloseable {
         long bytes = deleted.stream().mapToLong(SealedSegment::sizeBytes).sum();
         observer.segmentsDeleted(reason, deleted.size(), bytes);
         LOG.info(
-                "partition {}: {} deleted {} segments, offsets {} to {}, {} bytes ({})",
+                "partition {}: {} deleted {} segments, {}, {} bytes ({})",
                 log.spec().ref(),
                 reason.name().toLowerCase(Locale.ROOT),
                 deleted.size(),
-                deleted.getFirst().baseOffset(),
-                deleted.getLast().endOffset() - 1,
+                Offsets.text(deleted.getFirst().baseOffset(), deleted.getLast().endOffset()),
                 bytes,
                 why);
     }

@@ -333,7 +333,7 @@ class FaultsOverHttpTest {
         Reply error = refused(root.get(topic + "/messages?value=1"), ErrorCode.PARTITION_DAMAGED, false);
         assertThat(error.text("/reason")).contains("1");
         assertThat(root.get(topic + "/durability").text("/problems/0"))
-                .startsWith("Partition 0: messages from offset 1 to 2 (exclusive) cannot be read");
+                .startsWith("Partition 0: offset 1 cannot be read");
         assertThat(root.get(root.newTopic(1) + "/durability").json().path("problems"))
                 .isEmpty();
         assertThat(root.get("/durability").text("/fault_reasons/0")).contains("cannot be read");

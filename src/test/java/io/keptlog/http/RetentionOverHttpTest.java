@@ -79,8 +79,7 @@ class RetentionOverHttpTest {
         String topic = topicWithSealed(1);
         root.delete(topic + "/partitions/0?segments_count=1").expect(204);
         assertThat(output.getOut())
-                .containsPattern(
-                        told(topic, "deletion deleted 1 segments, offsets 0 to 0, \\d+ bytes \\(on request\\)"));
+                .containsPattern(told(topic, "deletion deleted 1 segments, offset 0, \\d+ bytes \\(on request\\)"));
     }
 
     @Test

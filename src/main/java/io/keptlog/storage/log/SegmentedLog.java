@@ -10,6 +10,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Fault;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
+import io.keptlog.domain.Offsets;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.message.MessageBatch;
@@ -232,8 +233,8 @@ final class SegmentedLog implements PartitionLog {
     private KeptlogException damaged(long from, long to, String reason) {
         return new KeptlogException(
                         ErrorCode.PARTITION_DAMAGED,
-                        "Partition " + ref() + " is damaged: messages from offset " + from + " to " + to
-                                + " (exclusive) cannot be read: " + reason + (reason.endsWith(".") ? "" : "."))
+                        "Partition " + ref() + " is damaged: " + Offsets.text(from, to) + " cannot be read: " + reason
+                                + (reason.endsWith(".") ? "" : "."))
                 .with("from_offset", from)
                 .with("to_offset", to);
     }
@@ -321,8 +322,8 @@ final class SegmentedLog implements PartitionLog {
                 switch (now.state()) {
                     case OPEN -> found == null
                             ? null
-                            : "messages from offset " + found.fromOffset() + " to " + found.toOffset()
-                                    + " (exclusive) cannot be read: " + found.getMessage();
+                            : Offsets.text(found.fromOffset(), found.toOffset()) + " cannot be read: "
+                                    + found.getMessage();
                     case FENCED, DAMAGED, READ_ONLY -> now.reason();
                     case CLOSED -> null;
                 };

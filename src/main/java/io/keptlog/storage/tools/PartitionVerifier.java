@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.tools;
 
+import io.keptlog.domain.Offsets;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.RecoveryReport.Found;
 import io.keptlog.storage.file.DataDirectory.DataDirectorySnapshot;
@@ -177,7 +178,7 @@ final class PartitionVerifier {
                 toOffset,
                 -1,
                 -1,
-                "The messages from offset " + fromOffset + " to " + toOffset + " (exclusive) are missing.");
+                "The log is missing " + Offsets.text(fromOffset, toOffset) + ".");
     }
 
     private void smallFiles(Diagnosis start) throws IOException {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.tools;
 
+import io.keptlog.domain.Offsets;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.frame.FrameChain;
@@ -20,6 +21,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Reads a whole partition and decides which messages a repair keeps. Changes nothing. */
@@ -119,7 +121,7 @@ public final class RepairPlanner {
             return; // These offsets are kept already.
         }
         if (from > end) {
-            note("The messages from offset " + end + " to " + from + " (exclusive) are missing.");
+            note("The log is missing " + Offsets.text(end, from) + ".");
             cut |= mode == Mode.CUT;
         }
         if (cut) {
@@ -181,16 +183,20 @@ public final class RepairPlanner {
         }
 
         /** @param toOffset exclusive */
-        public record Lost(long fromOffset, long toOffset) {
-            /** For people, so with the last offset instead of the end. */
-            public String text() {
-                return toOffset - fromOffset == 1 ? Long.toString(fromOffset) : fromOffset + " to " + (toOffset - 1);
-            }
-        }
+        public record Lost(long fromOffset, long toOffset) {}
 
         public RepairPlan {
             kept = List.copyOf(kept);
             lost = List.copyOf(lost);
+        }
+
+        /** The lost offsets, for people. */
+        public String lostText() {
+            return lost.isEmpty()
+                    ? "nothing"
+                    : lost.stream()
+                            .map(range -> Offsets.text(range.fromOffset(), range.toOffset()))
+                            .collect(Collectors.joining(", "));
         }
 
         /** Whether messages beyond the damage are kept. */

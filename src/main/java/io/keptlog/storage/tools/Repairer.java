@@ -44,7 +44,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.stream.Collectors;
 
 /**
  * Carries out a repair plan: writes the partition anew in another directory and syncs it, moves the old directory unchanged to
@@ -136,8 +135,7 @@ public final class Repairer {
 
     private void report(RepairPlan plan, String backup) {
         List<Lost> lost = plan.lost();
-        String ranges = lost.stream().map(Lost::text).collect(Collectors.joining(", "));
-        String what = lost.isEmpty() ? "No messages are lost." : "Lost offsets: " + ranges + ".";
+        String what = lost.isEmpty() ? "No messages are lost." : "Lost: " + plan.lostText() + ".";
         reports.add(new RecoveryReport(
                 clock.instant(),
                 plan.spec().ref(),

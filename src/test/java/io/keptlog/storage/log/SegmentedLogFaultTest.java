@@ -429,7 +429,7 @@ class SegmentedLogFaultTest {
         assertThatThrownBy(() -> log.read(1, 10, 1 << 20, Visibility.TOPIC))
                 .isInstanceOfSatisfying(KeptlogException.class, e -> {
                     assertThat(e.code()).isEqualTo(ErrorCode.PARTITION_DAMAGED);
-                    assertThat(e.reason()).contains("from offset 1 to 2");
+                    assertThat(e.reason()).contains("offset 1 cannot be read");
                 });
         try (Slice slice = log.read(2, 10, 1 << 20, Visibility.TOPIC)) {
             assertThat(slice.count()).isEqualTo(1);
