@@ -3428,9 +3428,7 @@ components:
         permissions:
           global:
             read_streams: true
-          streams:
-            "0":
-              send_messages: true
+            send_messages: true
       properties:
         permissions:
           oneOf:
@@ -3749,9 +3747,7 @@ components:
         permissions:
           global:
             read_streams: true
-          streams:
-            "0":
-              send_messages: true
+            send_messages: true
       properties:
         options:
           type:

@@ -195,7 +195,7 @@ class UserController {
     }
 
     private static final String PERMISSIONS_EXAMPLE =
-            "\"permissions\": {\"global\": {\"read_streams\": true}, \"streams\": {\"0\": {\"send_messages\": true}}}}";
+            "\"permissions\": {\"global\": {\"read_streams\": true, \"send_messages\": true}}}";
 
     /** Lengths are checked in UTF-8 bytes. */
     @Schema(example = "{\"username\": \"orders-writer\", \"password\": \"a long password\", " + PERMISSIONS_EXAMPLE)

@@ -96,6 +96,14 @@ class OpenApiExamplesTest {
         assertThat(wrong).isEmpty();
     }
 
+    /** An example cannot know an ID, so it would grant access to whichever stream has it. */
+    @Test
+    void theExampleUserGetsNoPermissionsForAStreamId() {
+        JsonNode permissions =
+                root.get("/v3/api-docs").json().at("/components/schemas/CreateUserRequest/example/permissions");
+        assertThat(permissions.propertyNames()).containsExactly("global");
+    }
+
     /** Swagger UI shows the operations of a path in the order of the document. */
     @Test
     void readingComesFirstAndDeletingLast() {
