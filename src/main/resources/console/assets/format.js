@@ -24,6 +24,18 @@ export function lastOffset(end) {
   return BigInt(end ?? 0) > 0n ? String(BigInt(end) - 1n) : '–';
 }
 
+/** A range of the API, which excludes its end, with its last number instead: "5", "5 to 9" or "from 5". Null when it does not apply. */
+export function range(from, to) {
+  if (Number(from) < 0) {
+    return null;
+  }
+  const count = BigInt(to) - BigInt(from);
+  if (count === 1n) {
+    return String(from);
+  }
+  return count <= 0n ? `from ${from}` : `${from} to ${BigInt(to) - 1n}`;
+}
+
 export function bytes(value) {
   let size = Number(value);
   let unit = 0;

@@ -68,16 +68,15 @@ function userHeaders(headers) {
   );
 }
 
-/** A message as a line of a download: the payload as JSON or text where it is that, else as base64. */
+/** A message as a line of a download, in the form of `keptlog tail -o json`. */
 export function messageJson({partition, offset, header, payload: encoded, user_headers: headers}) {
-  const content = bytes.fromBase64(encoded);
-  const text = bytes.textOf(content);
   return {
-    partition,
-    offset,
-    time: format.time(header.timestamp).replace(' ', 'T').replace(' UTC', 'Z'),
-    id: String(header.id),
-    headers: Array.isArray(headers) ? Object.fromEntries(headers.map(({key, value}) => [bytes.headerText(key), bytes.headerText(value)])) : undefined,
-    ...(text === null ? {payload_base64: encoded} : {payload: text}),
+    partition_id: Number(partition),
+    offset: BigInt(offset),
+    timestamp: BigInt(header.timestamp),
+    origin_timestamp: BigInt(header.origin_timestamp),
+    id: BigInt(header.id),
+    user_headers: headers,
+    payload: encoded,
   };
 }

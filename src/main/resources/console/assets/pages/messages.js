@@ -290,7 +290,9 @@ function progress(reader, found, searched, backwards) {
 }
 
 function gap(gone) {
-  return h('p', {class: 'reason'}, `Partition ${gone.partition}: offsets ${gone.from_offset} to ${BigInt(gone.to_offset) - 1n} no longer exist (${GAP_REASONS[gone.reason] ?? gone.reason}).`);
+  const range = format.range(gone.from_offset, gone.to_offset);
+  const missing = range === String(gone.from_offset) ? `offset ${range} no longer exists` : `offsets ${range} no longer exist`;
+  return h('p', {class: 'reason'}, `Partition ${gone.partition}: ${missing} (${GAP_REASONS[gone.reason] ?? gone.reason}).`);
 }
 
 /** Adds new messages at the top while it is on. One request a second tells which partitions have any. */

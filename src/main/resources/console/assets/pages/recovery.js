@@ -38,19 +38,9 @@ function place(r, streams) {
   return r.stream_id === null ? 'Journal or data directory' : h('a', {href: `#/streams/${r.stream_id}/topics/${r.topic_id}`}, `${name}, partition ${r.partition_id}`);
 }
 
-function range(from, to) {
-  if (Number(from) < 0) {
-    return null;
-  }
-  if (BigInt(to) - BigInt(from) === 1n) {
-    return String(from);
-  }
-  return Number(to) < 0 ? `from ${from}` : `${from} to ${BigInt(to) - 1n}`;
-}
-
 function report(r, streams, again) {
-  const offsets = range(r.from_offset, r.to_offset);
-  const positions = range(r.from_position, r.to_position);
+  const offsets = format.range(r.from_offset, r.to_offset);
+  const positions = format.range(r.from_position, r.to_position);
   return h(
     'li',
     {class: 'card report'},

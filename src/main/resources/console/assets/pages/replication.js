@@ -127,7 +127,7 @@ function rangeTable(ranges) {
   return table(
     'Copies by offsets',
     [
-      ['Offsets', (r) => `${r.from_offset} to ${BigInt(r.to_offset) - 1n}`, {number: true}],
+      ['Offsets', (r) => format.range(r.from_offset, r.to_offset), {number: true}],
       ['Copies', (r) => format.count(r.copies.present), {number: true}],
       ['State', (r) => pill(DEPTHS[r.depth]?.[0] ?? r.depth, DEPTHS[r.depth]?.[1])],
       ['Ledger', (r) => h('span', {class: 'verbatim'}, String(r.ledger_id))],
