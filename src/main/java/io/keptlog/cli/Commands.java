@@ -5,19 +5,26 @@ import io.keptlog.cli.ServerClient.ServerRefused;
 import io.keptlog.cli.SharedOptions.ServerCommand;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.io.UncheckedIOException;
+import java.net.HttpURLConnection;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
 import java.util.SequencedMap;
 import java.util.Set;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.MissingParameterException;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.PositionalParamSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ScopeType;
 import picocli.CommandLine.UnmatchedArgumentException;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The commands of the jar. Without a command the jar starts the server and passes all arguments to Spring. */
 @Command(
@@ -61,6 +68,7 @@ public final class Commands {
 
     private static final Set<String> HELP_OPTIONS = Set.of("--help", "-h");
     private static final Set<String> VERSION_OPTIONS = Set.of("--version", "-V");
+    private static final Pattern JSON_OPTION = Pattern.compile("(?m)^(-o|--output|--format)[=\n]?json$");
 
     private Commands() {}
 
@@ -86,6 +94,7 @@ public final class Commands {
         if (isServer(arguments)) {
             return OptionalInt.empty();
         }
+        Output.setJsonErrors(asksForJson(arguments));
         if (arguments[0].equals("help") || arguments[0].equals("version")) {
             return run(Stream.concat(Stream.of(arguments).skip(1), Stream.of("--" + arguments[0]))
                     .toArray(String[]::new));
@@ -97,18 +106,28 @@ public final class Commands {
                     .filter(argument -> !isSetting(argument))
                     .findFirst()
                     .orElseThrow();
-            System.err.println("Unknown argument '" + unknown
-                    + "'. Options come after the command, as in 'keptlog stream list -o json'."
-                    + " Settings of the server look like --server.port=3000. 'keptlog --help' lists the commands.");
+            Output.error(
+                    Output.MISUSED,
+                    "Unknown argument '" + unknown
+                            + "'. Options come after the command, as in 'keptlog stream list -o json'."
+                            + " Settings of the server look like --server.port=3000. 'keptlog --help' lists the commands.");
             return OptionalInt.of(CommandLine.ExitCode.USAGE);
         }
         if (Set.of("server", "serve", "start", "run").contains(arguments[0])) {
-            System.err.println(
+            Output.error(
+                    Output.MISUSED,
                     "Unknown command '" + arguments[0] + "'. To start the server, run keptlog without a command.");
             return OptionalInt.of(CommandLine.ExitCode.USAGE);
         }
         // For an unknown command picocli suggests similar ones.
         return OptionalInt.of(commands(arguments).execute(arguments));
+    }
+
+    /** Does not use the parser, because its errors must be JSON too. The --json of bench takes a file. */
+    private static boolean asksForJson(String... arguments) {
+        String line = String.join("\n", arguments);
+        return JSON_OPTION.matcher(line).find()
+                || (!arguments[0].equals("bench") && List.of(arguments).contains("--json"));
     }
 
     /** All commands. */
@@ -137,14 +156,16 @@ public final class Commands {
                 return new CommandLine.RunLast().execute(parsed);
             } catch (UncheckedIOException e) {
                 // The help could not be printed. Exceptions of the commands themselves arrive below.
-                return failed(e);
+                return failed(e, "");
             }
         });
         return commands.setExecutionExceptionHandler((failure, command, parsed) -> {
             if (StandardOutput.isClosed()
                     || failure instanceof IOException
                     || failure instanceof UncheckedIOException) {
-                return failed(failure);
+                boolean notFound = failure instanceof ServerRefused refused
+                        && refused.status() == HttpURLConnection.HTTP_NOT_FOUND;
+                return failed(failure, notFound ? slashAdvice(command.getCommandSpec()) : "");
             }
             // A bug.
             throw failure;
@@ -164,28 +185,53 @@ public final class Commands {
     private static int misused(ParameterException mistake) {
         CommandLine command = mistake.getCommandLine();
         CommandSpec spec = command.getCommandSpec();
-        PrintWriter err = command.getErr();
+        String reason =
+                String.valueOf(mistake.getMessage()).replaceFirst("is not (a long|an int)$", "is not a whole number");
         if (mistake instanceof UnmatchedArgumentException unknown
                 && !unknown.isUnknownOption()
                 && !unknown.getUnmatched().isEmpty()) {
-            err.println((spec.subcommands().isEmpty() ? "Unexpected argument '" : "Unknown command '")
-                    + unknown.getUnmatched().getFirst() + "'.");
-        } else {
-            err.println(String.valueOf(mistake.getMessage())
-                    .replaceFirst("is not (a long|an int)$", "is not a whole number"));
+            reason = (spec.subcommands().isEmpty() ? "Unexpected argument '" : "Unknown command '")
+                    + unknown.getUnmatched().getFirst() + "'.";
         }
-        UnmatchedArgumentException.printSuggestions(mistake, err);
-        err.println("Usage: " + command.getHelp().synopsis(0).strip());
-        err.println("See '" + spec.qualifiedName() + " --help'.");
+        String slash = mistake instanceof MissingParameterException ? slashAdvice(spec) : "";
+        var suggestions = new StringWriter();
+        UnmatchedArgumentException.printSuggestions(mistake, new PrintWriter(suggestions));
+        Output.error(
+                Output.MISUSED,
+                slash.isEmpty() ? reason : reason + ". " + slash,
+                suggestions + "Usage: " + command.getHelp().synopsis(0).strip(),
+                "See '" + spec.qualifiedName() + " --help'.");
         return CommandLine.ExitCode.USAGE;
     }
 
-    /** Prints in one line why a command has failed, and returns its exit code. */
-    private static int failed(Exception failure) {
+    /** Output says shop/orders, but arguments cannot: a name may contain a slash, and more arguments may follow. Empty when it does not apply. */
+    private static String slashAdvice(CommandSpec command) {
+        List<PositionalParamSpec> parameters = command.positionalParameters();
+        if (parameters.size() < 2 || !parameters.get(1).paramLabel().equals("TOPIC")) {
+            return "";
+        }
+        String stream = String.join("", parameters.getFirst().stringValues());
+        return stream.contains("/")
+                ? "Give the stream and the topic as two arguments: " + stream.replaceFirst("/", " ")
+                : "";
+    }
+
+    /** Prints why a command has failed, and returns its exit code. */
+    private static int failed(Exception failure, String advice) {
         if (StandardOutput.isClosed()) {
             return StandardOutput.CLOSED;
         }
-        System.err.println(Output.reason(failure));
+        String reason = Output.reason(failure);
+        if (failure instanceof ServerRefused refused && !refused.error().isEmpty()) {
+            Output.error(refused.error(), reason, advice);
+        } else if (failure.getCause() instanceof ServerRefused refused
+                && refused.error().deepCopy() instanceof ObjectNode error
+                && !error.isEmpty()) {
+            // The command knows more than the server, such as the number of a line in its file.
+            Output.error(error.put("reason", reason), reason);
+        } else {
+            Output.error(failure instanceof ServerCommand.Misuse ? Output.MISUSED : Output.FAILED, reason, advice);
+        }
         return failure instanceof ServerRefused
                         || failure instanceof ServerCommand.Impossible
                         || failure instanceof UncheckedIOException

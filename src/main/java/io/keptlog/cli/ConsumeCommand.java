@@ -68,18 +68,35 @@ final class ConsumeCommand extends ServerCommand {
         }
         var backoff = new Backoff();
         long left = options.count();
+        ServerRefused damage = null;
         while (left > 0) {
-            long before = left;
-            for (PartitionReader reader : readers) {
-                left -= round(client, reader, left, readers.size() == 1);
+            boolean moved = false;
+            for (PartitionReader reader : List.copyOf(readers)) {
+                long before = reader.next();
+                try {
+                    int shown = round(client, reader, left, readers.size() == 1);
+                    left -= shown;
+                    // A reply with only a gap also moves the reader.
+                    moved |= shown > 0 || reader.next() != before;
+                } catch (ServerRefused e) {
+                    if (follow || !e.isDamage()) {
+                        throw e;
+                    }
+                    // Read the other partitions to their ends first.
+                    damage = e;
+                    readers.remove(reader);
+                }
             }
-            if (left < before) {
+            if (moved) {
                 backoff.reset();
             } else if (!follow) {
                 break;
             } else if (readers.size() != 1) {
                 backoff.pause(0);
             }
+        }
+        if (damage != null) {
+            throw damage;
         }
     }
 

@@ -38,7 +38,11 @@ final class ExplainCommand extends ServerCommand {
         for (JsonNode problem : reply.path("problems")) {
             System.out.println("PROBLEM: " + problem.asString() + "\n");
         }
-        System.out.println(FAILURES.text(reply.path("failures"), ExplainCommand::failure) + "\n");
+        // Other partitions may hold messages that the server could not count.
+        boolean counted = reply.path("partitions")
+                .valueStream()
+                .allMatch(one -> one.path("state").asString().equals("open"));
+        System.out.println(FAILURES.text(reply.path("failures"), one -> failure(one, counted)) + "\n");
         System.out.println(PARTITIONS.text(reply.path("partitions"), ExplainCommand::partition));
         JsonNode device = reply.path("device");
         if (device.isObject()) {
@@ -49,11 +53,14 @@ final class ExplainCommand extends ServerCommand {
         }
     }
 
-    private static List<String> failure(JsonNode failure) {
+    private static List<String> failure(JsonNode failure, boolean counted) {
         JsonNode risk = failure.path("at_risk");
+        String verdict = words(failure.path("verdict"));
+        boolean nothing =
+                counted && verdict.endsWith("lost") && risk.path("messages").asLong() == 0;
         return List.of(
                 words(failure.path("failure")),
-                words(failure.path("verdict")),
+                nothing ? "nothing to lose right now" : verdict,
                 risk.path("messages").asString(),
                 Output.size(risk.path("bytes").asLong()),
                 risk.path("age_millis").asLong(0) == 0

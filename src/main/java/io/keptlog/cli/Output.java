@@ -31,12 +31,37 @@ final class Output {
     static final JsonMapper JSON = JsonMapper.builder()
             .propertyNamingStrategy(PropertyNamingStrategies.SNAKE_CASE)
             .build();
+    /** The codes of errors that do not come from the server. */
+    static final String MISUSED = "invalid_arguments";
+
+    static final String FAILED = "command_failed";
+
     private static final String[] UNITS = {"B", "KiB", "MiB", "GiB", "TiB", "PiB"};
     private static final double UNIT_STEP = 1024;
     private static final List<String> API_UNITS = List.of("B", "KB", "MB", "GB", "TB", "PB");
     private static final double API_UNIT_STEP = 1000;
 
+    /** Whether the command that is running was asked for JSON. */
+    private static volatile boolean jsonErrors;
+
     private Output() {}
+
+    static void setJsonErrors(boolean json) {
+        jsonErrors = json;
+    }
+
+    /**
+     * Prints why a command has failed, as text or as one JSON object in the form of the server's errors.
+     *
+     * @param advice lines that follow the reason, but not in JSON
+     */
+    static void error(String code, String reason, String... advice) {
+        error(JSON.createObjectNode().put("code", code).put("reason", reason), reason, advice);
+    }
+
+    static void error(JsonNode json, String reason, String... advice) {
+        System.err.println(jsonErrors ? json.toString() : (reason + "\n" + String.join("\n", advice)).strip());
+    }
 
     static String json(Object value) {
         return JSON.writeValueAsString(value);
@@ -107,7 +132,7 @@ final class Output {
 
     /** Prints in one line why a command did nothing, and returns the exit code. */
     static int refuse(String what, String why, int exitCode) {
-        System.err.println(what + ": " + why);
+        error(FAILED, what + ": " + why);
         return exitCode;
     }
 

@@ -9,14 +9,19 @@ import io.keptlog.cli.SharedOptions.OutputOption;
 import io.keptlog.cli.SharedOptions.ServerCommand;
 import io.keptlog.cli.SharedOptions.TopicName;
 import io.keptlog.domain.Limits;
+import io.keptlog.domain.Offsets;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.HttpURLConnection;
 import java.net.http.HttpRequest.BodyPublishers;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -40,6 +45,8 @@ import tools.jackson.databind.JsonNode;
         footer = ServerCommand.EXIT_CODES)
 final class ProduceCommand extends ServerCommand {
     private static final String PRINTABLE = "[\\x21-\\x7e]([\\x20-\\x7e]*[\\x21-\\x7e])?";
+    /** Base64 adds a third, which stays below the server's default limit of 2 MB for a request. */
+    private static final int JSON_BATCH_BYTES = 1 << 20;
 
     @Mixin
     private final TopicName topic = new TopicName();
@@ -58,6 +65,12 @@ final class ProduceCommand extends ServerCommand {
             paramLabel = "KEY",
             description = "Choose the partition by this key; the same key always leads to the same partition.")
     private @Nullable String key;
+
+    @Option(
+            names = {"-H", "--header"},
+            paramLabel = "NAME=VALUE",
+            description = "A header for every message; can be repeated. Messages with headers must not be empty.")
+    private Map<String, String> userHeaders = new LinkedHashMap<>();
 
     @Option(
             names = "--whole",
@@ -121,7 +134,11 @@ final class ProduceCommand extends ServerCommand {
             bar.begins(totalBytes());
             sendAll(producer, bar);
         } catch (IOException | UncheckedIOException e) {
-            System.err.println("Not all messages were sent. Stored: " + producer.sent() + ".");
+            if (output.isJson()) {
+                System.out.println(Output.json(Map.of("messages", producer.sent())));
+            } else {
+                System.err.println("Not all messages were sent. Stored: " + producer.sent() + ".");
+            }
             throw e;
         }
         System.out.println(output.isJson() ? asJson(producer.sent()) : summary(producer.sent()));
@@ -133,7 +150,8 @@ final class ProduceCommand extends ServerCommand {
 
     private Map<String, String> headers(ServerClient client) throws IOException, InterruptedException {
         Map<String, String> headers = new HashMap<>();
-        headers.put("Content-Type", whole ? "application/octet-stream" : "application/x-ndjson");
+        String plain = whole ? "application/octet-stream" : "application/x-ndjson";
+        headers.put("Content-Type", userHeaders.isEmpty() ? plain : "application/json");
         if (persisted) {
             headers.put("Keptlog-Durability", "persisted");
         }
@@ -151,7 +169,7 @@ final class ProduceCommand extends ServerCommand {
         try {
             int count = retried(Duration.ofSeconds(retrySeconds).toNanos(), () -> topic.partitionCount(client));
             if (count == 0) {
-                throw new Impossible("Topic " + topic + " has no partitions.");
+                throw new Impossible("Topic " + topic + " has no partitions. " + TopicCommand.NO_PARTITIONS);
             }
             return Map.of(
                     "Keptlog-Partition",
@@ -196,27 +214,69 @@ final class ProduceCommand extends ServerCommand {
             throw new Impossible("A message can have at most " + Output.size(Limits.PAYLOAD_MAX_BYTES) + ", but "
                     + source + " is larger.");
         }
-        send(producer, all, 1, bar);
+        send(producer, userHeaders.isEmpty() ? all : withHeaders(producer, List.of(all)), 1);
+        bar.advanced(all.length);
     }
 
     private void sendLines(Producer producer, InputStream in, String source, Progress bar)
             throws IOException, InterruptedException {
         long before = producer.sent();
         var chunks = new LineChunks(in, Limits.PAYLOAD_MAX_BYTES);
-        Supplier<LineChunks.Chunk> next =
-                () -> input("line " + (producer.sent() - before + 1) + " of " + source, chunks::next);
+        Supplier<String> line = () -> (producer.sent() - before + 1) + " of " + source;
+        Supplier<LineChunks.Chunk> next = () -> input("line " + line.get(), chunks::next);
         try {
             for (var chunk = next.get(); chunk.lines() > 0; chunk = next.get()) {
-                send(producer, chunk.bytes(), chunk.lines(), bar);
+                if (userHeaders.isEmpty()) {
+                    send(producer, chunk.bytes(), chunk.lines());
+                } else if (!sendWithHeaders(producer, chunk.bytes())) {
+                    throw new Impossible("Line " + line.get() + " is empty, which a message with headers must not be.");
+                }
+                bar.advanced(chunk.bytes().length);
             }
         } catch (ServerRefused e) {
             String problem = e.problemOfALine();
             if (problem == null) {
                 throw e;
             }
-            throw new UncheckedIOException(
-                    "Line " + (producer.sent() - before + 1) + " of " + source + " was refused. " + problem, e);
+            throw new UncheckedIOException("Line " + line.get() + " was refused. " + problem, e);
         }
+    }
+
+    /** Headers make each line longer, so one chunk can need many requests. Stops at an empty line and returns false. */
+    private boolean sendWithHeaders(Producer producer, byte[] lines) throws IOException, InterruptedException {
+        int overhead = withHeaders(producer, List.of(new byte[0])).length;
+        List<byte[]> batch = new ArrayList<>();
+        int batchBegin = 0;
+        int begin = 0;
+        while (begin < lines.length && lines[begin] != '\n') {
+            int end = begin;
+            while (end < lines.length && lines[end] != '\n') {
+                end++;
+            }
+            if (!batch.isEmpty() && end - batchBegin + (batch.size() + 1) * overhead > JSON_BATCH_BYTES) {
+                send(producer, withHeaders(producer, batch), batch.size());
+                batch.clear();
+                batchBegin = begin;
+            }
+            batch.add(Arrays.copyOfRange(lines, begin, end));
+            begin = end + 1;
+        }
+        if (!batch.isEmpty()) {
+            send(producer, withHeaders(producer, batch), batch.size());
+        }
+        return begin >= lines.length;
+    }
+
+    /** Only a JSON body can have headers. */
+    private byte[] withHeaders(Producer producer, List<byte[]> payloads) {
+        JsonNode headers = UserHeaders.of(userHeaders);
+        return Output.JSON.writeValueAsBytes(Map.of(
+                "partitioning",
+                producer.partitioning(),
+                "messages",
+                payloads.stream()
+                        .map(one -> Map.of("payload", one, "user_headers", headers))
+                        .toList()));
     }
 
     private interface Request<T> {
@@ -261,13 +321,11 @@ final class ProduceCommand extends ServerCommand {
         }
     }
 
-    private void send(Producer producer, byte[] body, long messages, Progress bar)
-            throws IOException, InterruptedException {
+    private void send(Producer producer, byte[] body, long messages) throws IOException, InterruptedException {
         last = producer.send(body, messages);
         if (baseOffset < 0) {
             baseOffset = last.path("base_offset").asLong(-1);
         }
-        bar.advanced(body.length);
     }
 
     private String summary(long messages) {
@@ -277,8 +335,7 @@ final class ProduceCommand extends ServerCommand {
         }
         return Output.count(messages, "message") + " stored in " + topic + " partition "
                 + last.path("partition_id").asString()
-                + (messages == 1 ? ", offset " : ", offsets " + baseOffset + " to ")
-                + (last.path("end_offset").asLong() - 1) + ": "
+                + ", " + Offsets.text(baseOffset, last.path("end_offset").asLong()) + ": "
                 + last.path("durability").asString() + ", in "
                 + last.path("stored_in").asString().replace('_', ' ') + ", copies: "
                 + last.path("copies").asString();
@@ -341,6 +398,23 @@ final class ProduceCommand extends ServerCommand {
                 sent += e.storedLines();
                 throw e;
             }
+        }
+
+        /** The partition or key of the request headers, as a JSON body names it. */
+        Map<String, Object> partitioning() {
+            String key = headers.get("Keptlog-Key");
+            if (key != null) {
+                return Map.of("kind", "messages_key", "value", key.getBytes(StandardCharsets.US_ASCII));
+            }
+            int id = Integer.parseInt(String.valueOf(headers.get("Keptlog-Partition")));
+            return Map.of(
+                    "kind",
+                    "partition_id",
+                    "value",
+                    ByteBuffer.allocate(Integer.BYTES)
+                            .order(ByteOrder.LITTLE_ENDIAN)
+                            .putInt(id)
+                            .array());
         }
 
         /** The number of stored messages. */

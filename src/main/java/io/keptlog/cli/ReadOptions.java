@@ -3,6 +3,7 @@ package io.keptlog.cli;
 
 import io.keptlog.cli.ServerClient.Backoff;
 import io.keptlog.cli.ServerClient.ServerRefused;
+import io.keptlog.domain.Offsets;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -43,7 +44,7 @@ final class ReadOptions {
             names = {"-o", "--output", "--format"},
             paramLabel = "FORMAT",
             defaultValue = "text",
-            description = "text (the payload), full (partition/offset, time, payload) or json."
+            description = "text (the payload), full (partition/offset, time, headers, payload) or json."
                     + " Default: ${DEFAULT-VALUE}.")
     private Format format = Format.text;
 
@@ -61,9 +62,10 @@ final class ReadOptions {
         int partitionId = reply.path("partition_id").asInt();
         JsonNode gap = reply.path("gap");
         if (gap.isObject()) {
-            System.err.println("Partition " + partitionId + ": offsets "
-                    + gap.path("from_offset").asString() + " to "
-                    + (gap.path("to_offset").asLong() - 1) + " are missing ("
+            System.err.println("Partition " + partitionId + " is missing "
+                    + Offsets.text(
+                            gap.path("from_offset").asLong(),
+                            gap.path("to_offset").asLong()) + " ("
                     + gap.path("reason").asString() + ")");
         }
         int printed = 0;
@@ -87,9 +89,11 @@ final class ReadOptions {
         switch (format) {
             case text -> out.write(payload(message));
             case full -> {
+                String headers = UserHeaders.text(message.path("user_headers"));
                 out.write((partitionId + "/" + header.path("offset").asString() + "  "
-                                + time(header.path("timestamp").asLong()) + "  ")
-                        .getBytes(StandardCharsets.US_ASCII));
+                                + time(header.path("timestamp").asLong()) + "  "
+                                + (headers.isEmpty() ? "" : "[" + headers + "]  "))
+                        .getBytes(StandardCharsets.UTF_8));
                 out.write(payload(message));
             }
             case json -> {

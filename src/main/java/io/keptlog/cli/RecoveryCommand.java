@@ -2,6 +2,7 @@
 package io.keptlog.cli;
 
 import io.keptlog.cli.Output.Table;
+import io.keptlog.cli.SharedOptions.Names;
 import io.keptlog.cli.SharedOptions.OutputOption;
 import io.keptlog.cli.SharedOptions.ServerCommand;
 import io.keptlog.cli.SharedOptions.ServerOptions;
@@ -22,27 +23,32 @@ import tools.jackson.databind.JsonNode;
         footer = ServerCommand.EXIT_CODES,
         synopsisSubcommandLabel = "(list | resolve)")
 final class RecoveryCommand {
-    private static final Table REPORTS = new Table("ID", "TIME", "PARTITION", "FOUND", "ACTION", "OPEN", "DETAIL");
+    private static final Table REPORTS =
+            new Table("ID", "TIME", "TOPIC", "PARTITION", "FOUND", "ACTION", "OPEN", "DETAIL");
 
     @Command(aliases = "ls", description = "Lists all reports, oldest first.")
     void list(@Mixin ServerOptions server, @Mixin OutputOption output) throws IOException {
         try (ServerClient client = server.connect()) {
-            output.print(client.get("/recovery"), REPORTS, RecoveryCommand::row);
+            var names = new Names(client);
+            output.print(client.get("/recovery"), REPORTS, report -> row(report, names));
         }
     }
 
-    private static List<String> row(JsonNode report) {
-        String partition = report.path("stream_id").isNull()
-                ? "-"
-                : report.path("stream_id").asString() + "/"
-                        + report.path("topic_id").asString() + "/"
-                        + report.path("partition_id").asString();
+    /** The partition keeps its IDs, because 'keptlog repair' needs them. */
+    private static List<String> row(JsonNode report, Names names) {
+        String stream = report.path("stream_id").asString("");
+        String topic = report.path("topic_id").asString("");
+        String name = stream.isEmpty() ? "" : names.topic(stream, topic);
         return List.of(
                 report.path("id").asString(),
                 Instant.parse(report.path("time").asString())
                         .truncatedTo(ChronoUnit.SECONDS)
                         .toString(),
-                partition,
+                name.isEmpty() ? "-" : names.stream(stream) + "/" + name,
+                stream.isEmpty()
+                        ? "-"
+                        : stream + "/" + topic + "/"
+                                + report.path("partition_id").asString(),
                 report.path("found").asString(),
                 report.path("action").asString(),
                 report.path("open").asBoolean() ? "yes" : "no",

@@ -288,6 +288,15 @@ final class ServerClient implements AutoCloseable {
             return isCode("history_unavailable");
         }
 
+        boolean isDamage() {
+            return isCode("partition_damaged");
+        }
+
+        /** The server's error object; empty when the response has none. */
+        JsonNode error() {
+            return body.has("code") ? body : Answer.NOTHING;
+        }
+
         /** Whether a retry may succeed. After a timeout the messages may already have been stored. */
         boolean isTransient() {
             return TRANSIENT.contains(status()) && !isCode("partition_fenced");

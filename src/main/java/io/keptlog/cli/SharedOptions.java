@@ -11,6 +11,7 @@ import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -334,6 +335,33 @@ final class SharedOptions {
             System.out.println(isJson() ? response.toString() : table.text(response, row));
             if (!isJson() && response.isEmpty()) {
                 System.err.println("(none)");
+            }
+        }
+    }
+
+    /** Looks up the names of streams and topics, each once. A name is empty when it was deleted or this user may not see it. */
+    static final class Names {
+        private final ServerClient client;
+        private final Map<String, String> byPath = new HashMap<>();
+
+        Names(ServerClient client) {
+            this.client = client;
+        }
+
+        String stream(String id) {
+            return byPath.computeIfAbsent(ServerClient.path("streams", id), this::lookUp);
+        }
+
+        String topic(String streamId, String id) {
+            return byPath.computeIfAbsent(ServerClient.path("streams", streamId, "topics", id), this::lookUp);
+        }
+
+        private String lookUp(String path) {
+            try {
+                return client.get(path).path("name").asString("");
+            } catch (IOException e) {
+                // The IDs are printed as well, so the output is still useful.
+                return "";
             }
         }
     }

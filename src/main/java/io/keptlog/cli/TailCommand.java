@@ -87,18 +87,32 @@ final class TailCommand extends ServerCommand {
             CompletionService<Boolean> ended = new ExecutorCompletionService<>(threads);
             readers.forEach(reader -> ended.submit(() -> follow(client, reader, left)));
             try {
-                boolean enough = false;
-                for (int i = 0; i < readers.size() && !enough; i++) {
-                    enough = ended.take().get();
-                }
-            } catch (ExecutionException e) {
-                if (e.getCause() instanceof IOException failure) {
-                    throw failure;
-                }
-                throw e.getCause() instanceof RuntimeException failure ? failure : new IllegalStateException(e);
+                awaitAll(ended, readers.size());
             } finally {
                 threads.shutdownNow();
             }
+        }
+    }
+
+    /** Without --follow, a damaged partition fails the command only after the others are printed. */
+    private void awaitAll(CompletionService<Boolean> ended, int partitions) throws IOException, InterruptedException {
+        ServerRefused damage = null;
+        boolean enough = false;
+        for (int i = 0; i < partitions && !enough; i++) {
+            try {
+                enough = ended.take().get();
+            } catch (ExecutionException e) {
+                if (!follow && e.getCause() instanceof ServerRefused refused && refused.isDamage()) {
+                    damage = refused;
+                } else if (e.getCause() instanceof IOException failure) {
+                    throw failure;
+                } else {
+                    throw e.getCause() instanceof RuntimeException failure ? failure : new IllegalStateException(e);
+                }
+            }
+        }
+        if (damage != null) {
+            throw damage;
         }
     }
 
@@ -133,14 +147,15 @@ final class TailCommand extends ServerCommand {
     private boolean follow(ServerClient client, PartitionReader reader, AtomicLong left)
             throws IOException, InterruptedException {
         var backoff = new Backoff();
-        boolean first = from == null;
+        boolean first = true;
         boolean away = false;
         // A reply is limited in size, so the first may end before the newest message.
         long newest = Long.MAX_VALUE;
         while (true) {
             try {
+                boolean ofNewest = first && from == null;
                 JsonNode reply =
-                        reader.read(first ? Math.max(1, last) : BATCH, first || !follow || away ? 0 : WAIT_MILLIS);
+                        reader.read(ofNewest ? Math.max(1, last) : BATCH, first || !follow || away ? 0 : WAIT_MILLIS);
                 if (away) {
                     System.err.println("Partition " + reader.partition() + ": connected again");
                     away = false;
@@ -148,13 +163,20 @@ final class TailCommand extends ServerCommand {
                 backoff.reset();
                 boolean empty =
                         reply.path("messages").isEmpty() && !reply.path("gap").isObject();
-                if (show(reply, left, first)) {
+                if (show(reply, left, ofNewest)) {
                     return true;
                 }
-                if (first) {
+                if (ofNewest) {
                     newest = reply.path("current_offset").asLong();
+                } else if (first && empty && !"first".equals(from)) {
+                    sayWhereItEnds(client, reader.partition());
                 }
-                if (!follow && (empty || reader.next() > newest)) {
+                if (!follow && empty) {
+                    return false;
+                }
+                if (!follow && reader.next() > newest) {
+                    // A damaged partition seems to end where its damage begins. Only reading further tells.
+                    reader.read(1, 0);
                     return false;
                 }
                 first = false;
@@ -174,10 +196,18 @@ final class TailCommand extends ServerCommand {
         }
     }
 
+    private void sayWhereItEnds(ServerClient client, int partition) throws IOException, InterruptedException {
+        var newest = new PartitionReader(client, topic.path(), partition, options.persisted, "kind=last");
+        boolean empty = newest.read(1, 0).path("messages").isEmpty();
+        System.err.println("Partition " + partition + " has nothing from " + from + " on: it "
+                + (empty ? "is empty." : "ends at offset " + (newest.next() - 1) + ".")
+                + (follow ? " Waiting for new messages to get there." : ""));
+    }
+
     /** Returns true when --count is reached. The threads of the partitions share the output. */
-    private boolean show(JsonNode reply, AtomicLong left, boolean first) {
+    private boolean show(JsonNode reply, AtomicLong left, boolean ofNewest) {
         synchronized (options) {
-            boolean none = first && last == 0;
+            boolean none = ofNewest && last == 0;
             left.addAndGet(-options.print(none ? Answer.NOTHING : reply, left.get()));
             return left.get() <= 0;
         }

@@ -26,7 +26,7 @@ import tools.jackson.databind.node.ArrayNode;
         name = "topic",
         description = "Creates, lists, shows, changes, flushes and deletes topics.",
         footer = ServerCommand.EXIT_CODES,
-        synopsisSubcommandLabel = "(create | list | show | consumers | update | flush | delete)")
+        synopsisSubcommandLabel = "(create | list | show | consumers | update | add-partitions | flush | delete)")
 final class TopicCommand {
     private static final String DURABILITY = "durability";
     private static final String OFFSET_DURABILITY = "consumer_offset_durability";
@@ -38,6 +38,8 @@ final class TopicCommand {
     private static final Table PARTITIONS = new Table("PARTITION", "MESSAGES", "NEWEST OFFSET", "SEGMENTS", "SIZE");
     private static final Table CONSUMERS =
             new Table("NAME", "KIND", "PARTITION", "STORED OFFSET", "NEWEST OFFSET", "LAG");
+    static final String NO_PARTITIONS =
+            "Nothing can be written until you add a partition with 'keptlog topic add-partitions'.";
     private static final String UNLIMITED = Long.toUnsignedString(-1);
 
     @Command(
@@ -97,6 +99,9 @@ final class TopicCommand {
                             + (partitions == 1 ? " partition: " : " partitions: ") + DURABILITY + " "
                             + option(created, DURABILITY) + ", " + OFFSET_DURABILITY + " "
                             + option(created, OFFSET_DURABILITY) + ".");
+            if (partitions == 0) {
+                System.err.println(NO_PARTITIONS);
+            }
         }
     }
 
@@ -280,6 +285,26 @@ final class TopicCommand {
             topic.requireUnambiguous(client);
             client.json("PUT", topic.path(), changes);
             output.printDone("updated", topic.toString(), "Updated topic " + topic + ".");
+        }
+    }
+
+    @Command(
+            name = "add-partitions",
+            description = "Adds partitions to a topic. Afterwards, a key may lead to another partition than before.",
+            footer = "Example: keptlog topic add-partitions shop orders 2")
+    void addPartitions(
+            @Mixin ServerOptions server,
+            @Mixin OutputOption output,
+            @Mixin TopicName topic,
+            @Parameters(index = "2", paramLabel = "COUNT", description = "How many partitions to add.") int count)
+            throws IOException, InterruptedException {
+        try (ServerClient client = server.connect()) {
+            topic.requireUnambiguous(client);
+            client.json("POST", topic.path() + "/partitions", Map.of("partitions_count", count));
+            output.printDone(
+                    "updated",
+                    topic.toString(),
+                    "Added " + Output.count(count, "partition") + " to topic " + topic + ".");
         }
     }
 

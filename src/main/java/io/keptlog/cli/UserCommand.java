@@ -2,11 +2,13 @@
 package io.keptlog.cli;
 
 import io.keptlog.cli.Output.Table;
+import io.keptlog.cli.SharedOptions.Names;
 import io.keptlog.cli.SharedOptions.OutputOption;
 import io.keptlog.cli.SharedOptions.ServerCommand;
 import io.keptlog.cli.SharedOptions.ServerOptions;
 import io.keptlog.domain.catalog.Permissions;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -22,6 +24,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 @Command(
         name = "user",
@@ -33,8 +36,8 @@ final class UserCommand {
     private static final String USER = "Name or ID of the user.";
     private static final String PERMISSIONS =
             "JSON file such as {\"global\": {\"read_streams\": true, \"send_messages\": true}},"
-                    + " or the output of 'keptlog user show -o json'. For one topic, by IDs:"
-                    + " {\"global\": {}, \"streams\": {\"0\": {\"topics\": {\"2\": {\"read_topic\": true}}}}}.";
+                    + " or the output of 'keptlog user show -o json'. For one topic, by names or IDs:"
+                    + " {\"global\": {}, \"streams\": {\"shop\": {\"topics\": {\"orders\": {\"read_topic\": true}}}}}.";
 
     @Command(description = "Creates a user.")
     void create(
@@ -55,10 +58,11 @@ final class UserCommand {
         Map<String, Object> body = new HashMap<>();
         body.put("username", user);
         body.put("password", ServerOptions.firstLine(password));
-        if (permissions != null) {
-            body.put("permissions", json(permissions));
-        }
+        JsonNode granted = permissions == null ? null : json(permissions);
         try (ServerClient client = server.connect()) {
+            if (granted != null) {
+                body.put("permissions", withIds(client, granted));
+            }
             JsonNode created = client.json("POST", "/users", body);
             output.print(
                     created,
@@ -72,9 +76,9 @@ final class UserCommand {
             JsonNode permissions = content.has("permissions") ? content.path("permissions") : content;
             requireKnown(permissions, Permissions.class);
             requireKnown(permissions.path("global"), Permissions.GlobalPermissions.class);
-            for (JsonNode stream : byId(permissions, "streams")) {
+            for (JsonNode stream : permissions.path("streams")) {
                 requireKnown(stream, Permissions.StreamPermissions.class);
-                for (JsonNode topic : byId(stream, "topics")) {
+                for (JsonNode topic : stream.path("topics")) {
                     requireKnown(topic, Permissions.TopicPermissions.class);
                 }
             }
@@ -84,14 +88,37 @@ final class UserCommand {
         }
     }
 
-    private static JsonNode byId(JsonNode permissions, String member) throws ServerCommand.Misuse {
-        for (String key : permissions.path(member).propertyNames()) {
-            if (!key.matches("[0-9]+")) {
-                throw new ServerCommand.Misuse(
-                        "Permissions name " + member + " by ID. Replace '" + key + "' with its ID.");
-            }
+    /** The server takes only IDs. Changes its argument. */
+    private static JsonNode withIds(ServerClient client, JsonNode permissions) throws IOException {
+        replaceNames(client, "/streams", permissions.path("streams"));
+        for (var stream : permissions.path("streams").properties()) {
+            replaceNames(
+                    client,
+                    ServerClient.path("streams", stream.getKey(), "topics"),
+                    stream.getValue().path("topics"));
         }
-        return permissions.path(member);
+        return permissions;
+    }
+
+    private static void replaceNames(ServerClient client, String list, JsonNode entries) throws IOException {
+        for (String name : List.copyOf(entries.propertyNames())) {
+            if (name.matches("[0-9]+")) {
+                continue;
+            }
+            String id;
+            try {
+                id = client.get(list + ServerClient.path(name)).path("id").asString();
+            } catch (ServerClient.ServerRefused e) {
+                throw new UncheckedIOException(
+                        "Can't find the ID of '" + name + "' in the permissions. " + e.getMessage(), e);
+            }
+            if (entries.has(id)) {
+                throw new ServerCommand.Misuse(
+                        "'" + name + "' appears more than once in the permissions: also by its ID, " + id + ".");
+            }
+            var byId = (ObjectNode) entries;
+            byId.set(id, byId.remove(name));
+        }
     }
 
     /** The server ignores unknown members. */
@@ -129,22 +156,28 @@ final class UserCommand {
             throws IOException {
         try (ServerClient client = server.connect()) {
             JsonNode found = client.get(ServerClient.path("users", user));
-            output.print(found, describe(found));
+            output.print(found, output.isJson() ? "" : describe(found, new Names(client)));
         }
     }
 
-    private static String describe(JsonNode user) {
+    private static String describe(JsonNode user, Names names) {
         var text =
                 new StringBuilder(Output.heading("User " + user.path("username").asString(), user));
         text.append("\nStatus: " + user.path("status").asString());
         text.append("\nGlobal permissions: " + granted(user.at("/permissions/global")));
         for (var stream : user.at("/permissions/streams").properties()) {
-            text.append("\nStream " + stream.getKey() + ": " + granted(stream.getValue()));
+            text.append(
+                    "\nStream " + stream.getKey() + named(names.stream(stream.getKey())) + granted(stream.getValue()));
             for (var topic : stream.getValue().path("topics").properties()) {
-                text.append("\n  Topic " + topic.getKey() + ": " + granted(topic.getValue()));
+                text.append("\n  Topic " + topic.getKey() + named(names.topic(stream.getKey(), topic.getKey()))
+                        + granted(topic.getValue()));
             }
         }
         return text.toString();
+    }
+
+    private static String named(String name) {
+        return name.isEmpty() ? ": " : " (" + name + "): ";
     }
 
     private static String granted(JsonNode permissions) {
@@ -166,7 +199,9 @@ final class UserCommand {
         try (ServerClient client = server.connect()) {
             SharedOptions.requireUnambiguous(client, "/users", "username", user);
             client.json(
-                    "PUT", ServerClient.path("users", user, "permissions"), Map.of("permissions", json(permissions)));
+                    "PUT",
+                    ServerClient.path("users", user, "permissions"),
+                    Map.of("permissions", withIds(client, json(permissions))));
             output.printDone("updated", user, "Changed the permissions of user " + user + ".");
         }
     }

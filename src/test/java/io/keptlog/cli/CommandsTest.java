@@ -89,9 +89,6 @@ class CommandsTest {
                 .toString();
         assertThat(told("user", "create", "ada", "--new-password-file", file, "--permissions", file))
                 .contains("'read_topic'", "read_topics");
-        Files.writeString(Path.of(file), "{\"streams\": {\"shop\": {}}}");
-        assertThat(told("user", "create", "ada", "--new-password-file", file, "--permissions", file))
-                .contains("Replace 'shop' with its ID");
     }
 
     /** What a call that is wrong says on standard error. */
