@@ -3,7 +3,9 @@ package io.keptlog.access;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.service.TokenService;
+import io.keptlog.service.UserService;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import org.jspecify.annotations.Nullable;
@@ -13,13 +15,17 @@ import org.springframework.security.core.context.SecurityContextHolder;
 /**
  * Authenticates a request by its Authorization header: {@code Bearer} with an access token (JWT) or a personal access token, or {@code
  * Basic} with username and password. Thread-safe.
+ *
+ * <p>A damaged catalog may have forgotten that a user, a permission or a token was deleted. Then only root gets in, and not with a personal access token.
  */
 public final class Authenticator {
     private final Sessions sessions;
     private final TokenService tokens;
     private final PasswordCheck passwords;
+    private final UserService users;
 
-    public Authenticator(Sessions sessions, TokenService tokens, PasswordCheck passwords) {
+    public Authenticator(Sessions sessions, TokenService tokens, PasswordCheck passwords, UserService users) {
+        this.users = users;
         this.sessions = sessions;
         this.tokens = tokens;
         this.passwords = passwords;
@@ -27,9 +33,25 @@ public final class Authenticator {
 
     /**
      * @throws KeptlogException ACCESS_TOKEN_MISSING (no header, another scheme, or no credentials), UNAUTHENTICATED,
-     * INVALID_PERSONAL_ACCESS_TOKEN, TOO_MANY_LOGIN_ATTEMPTS
+     * INVALID_PERSONAL_ACCESS_TOKEN, TOO_MANY_LOGIN_ATTEMPTS, CATALOG_FENCED
      */
     public Caller authenticate(@Nullable String header, String address) {
+        Caller caller = identify(header, address);
+        if (caller.userId() != UserEntry.ROOT_ID || caller.personalToken() != null) {
+            requireCompleteCatalog();
+        }
+        return caller;
+    }
+
+    private void requireCompleteCatalog() {
+        if (users.mayBeOutdated()) {
+            throw new KeptlogException(
+                    ErrorCode.CATALOG_FENCED,
+                    "The server's list of users and tokens is damaged. Until it is restored, only root can log in, with its password.");
+        }
+    }
+
+    private Caller identify(@Nullable String header, String address) {
         String bearer = credentials(header, "Bearer");
         if (bearer != null) {
             return bearer(bearer);
@@ -64,7 +86,7 @@ public final class Authenticator {
     /**
      * A personal access token and its user, who may be inactive.
      *
-     * @throws KeptlogException INVALID_PERSONAL_ACCESS_TOKEN
+     * @throws KeptlogException INVALID_PERSONAL_ACCESS_TOKEN, CATALOG_FENCED
      */
     public TokenService.Owner ownerOf(String personalAccessToken) {
         TokenService.Owner owner = tokens.find(personalAccessToken);
@@ -76,6 +98,7 @@ public final class Authenticator {
                             : "A personal access token begins with " + TokenService.PREFIX
                                     + ". Create one with POST /personal-access-tokens.");
         }
+        requireCompleteCatalog();
         return owner;
     }
 

@@ -108,7 +108,9 @@ final class RepairCommand implements Callable<Integer> {
             PartitionSpec spec = spec(look.root(), ref);
             if (spec == null) {
                 return Output.refuse(
-                        NOT_REPAIRED, "the catalog does not contain partition " + ref + ", or is damaged", REFUSED);
+                        NOT_REPAIRED,
+                        "there is no partition " + ref + ". 'keptlog verify' shows the IDs of damaged ones.",
+                        REFUSED);
             }
             return dryRun ? plan(look.root(), spec) : repair(look.root(), spec);
         } catch (DataDirectoryException | IOException e) {
@@ -120,7 +122,8 @@ final class RepairCommand implements Callable<Integer> {
         LoadedJournal loaded = JournalRecovery.load(files, FileCatalog.directories(root));
         var replay = new CatalogReplay(loaded, Instant.now().getEpochSecond());
         if (loaded.condition() == LoadedJournal.Condition.DAMAGED || replay.problem() != null) {
-            return null;
+            throw new DataDirectoryException(
+                    "the catalog is damaged. Restore the directory catalog/ from a backup first.");
         }
         TopicEntry topic = replay.state().findTopic(ref.streamId(), ref.topicId());
         return topic == null
@@ -131,22 +134,29 @@ final class RepairCommand implements Callable<Integer> {
                         .orElse(null);
     }
 
-    private RepairPlan planned(Path root, PartitionSpec spec) throws IOException {
+    private RepairPlan planned(Path root, PartitionSpec spec, Mode mode) throws IOException {
         var cleanEnd = CleanShutdownFile.read(files, root).end(spec.ref(), spec.incarnation());
-        return RepairPlanner.plan(files, root, spec, cleanEnd, how.mode());
+        return RepairPlanner.plan(files, root, spec, cleanEnd, mode);
     }
 
     private int plan(Path root, PartitionSpec spec) throws IOException {
-        RepairPlan plan = planned(root, spec);
+        RepairPlan plan = planned(root, spec, how.mode());
         if (plan.damage() == null) {
-            output.print(result("not_damaged"), "Partition " + spec.ref() + " is not damaged.");
-            return DONE;
+            return notDamaged();
         }
         String refusal = refusal(plan, root);
         if (refusal != null) {
             return Output.refuse(NOT_REPAIRED, refusal, REFUSED);
         }
-        output.print(result("would_repair", plan), "Would repair " + describe(plan));
+        long intact = plan.mode() == Mode.CUT
+                ? planned(root, spec, Mode.KEEP_BEYOND).keptMessages() - plan.keptMessages()
+                : 0;
+        output.print(
+                result("would_repair", plan),
+                "Would repair " + describe(plan)
+                        + (intact > 0
+                                ? "\n--keep-beyond would keep " + Output.count(intact, "more message") + "."
+                                : ""));
         return DONE;
     }
 
@@ -163,11 +173,9 @@ final class RepairCommand implements Callable<Integer> {
                         "Finished an earlier repair of partition " + spec.ref() + " that had been interrupted.");
                 return DONE;
             }
-            RepairPlan plan = planned(held.root(), spec);
+            RepairPlan plan = planned(held.root(), spec, how.mode());
             if (plan.damage() == null) {
-                output.print(
-                        result("not_damaged"), "Partition " + spec.ref() + " is not damaged; nothing was changed.");
-                return DONE;
+                return notDamaged();
             }
             String refusal = refusal(plan, held.root());
             if (refusal != null) {
@@ -184,11 +192,20 @@ final class RepairCommand implements Callable<Integer> {
         }
     }
 
+    private int notDamaged() {
+        output.print(
+                result("not_damaged"),
+                "The messages of partition " + partition
+                        + " are not damaged; nothing was changed. If verify names an index or the checkpoint,"
+                        + " start the server, which rebuilds them.");
+        return DONE;
+    }
+
     private @Nullable String refusal(RepairPlan plan, Path root) throws IOException {
         if (!files.isDirectory(PartitionPaths.inPlace(root, plan.spec().ref()).directory())) {
             return "its files are missing. Restore them from a backup, or delete the topic.";
         }
-        if (plan.mode() == Mode.KEEP_BEYOND && !plan.keepsBeyond()) {
+        if (plan.mode() == Mode.KEEP_BEYOND && !plan.lost().isEmpty() && !plan.keepsBeyond()) {
             return "there are no intact messages after the damage. Use --cut to end the log at offset "
                     + plan.endOffset() + ".";
         }

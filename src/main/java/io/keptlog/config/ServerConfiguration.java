@@ -57,6 +57,7 @@ import io.keptlog.storage.Catalog;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLogs;
+import io.keptlog.storage.RecoveryReports;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.log.Scrubber;
 import io.keptlog.storage.tools.DiskProbe;
@@ -197,10 +198,12 @@ public class ServerConfiguration {
             Catalog catalog,
             OpenLogs openLogs,
             OffsetStore offsets,
+            RecoveryReports reports,
             ServiceObserver observer,
             InstantSource clock,
             KeptlogProperties properties) {
-        return new RetentionService(catalog, openLogs, offsets, observer, clock, properties.retentionInterval());
+        return new RetentionService(
+                catalog, openLogs, offsets, reports, observer, clock, properties.retentionInterval());
     }
 
     // Messages and offsets

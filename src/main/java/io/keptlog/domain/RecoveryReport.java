@@ -77,5 +77,12 @@ public record RecoveryReport(
         public boolean isOpen() {
             return resolved == null && report.needsAttention();
         }
+
+        /** Whether settings or consumer offsets that protect this partition's messages may be lost, and nobody has checked them yet. */
+        public boolean stopsRetentionOf(PartitionSpec spec) {
+            return isOpen()
+                    && report.found() == Found.JOURNAL_DAMAGE
+                    && (report.partition() == null || report.incarnation() == spec.incarnation());
+        }
     }
 }

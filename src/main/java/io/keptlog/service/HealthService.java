@@ -49,6 +49,10 @@ public final class HealthService implements ExplainService.Problems {
         var reports = recovery.openReports().stream()
                 .collect(Collectors.groupingBy(kept -> kept.report().incarnation()));
         var problems = new ArrayList<String>();
+        reports.getOrDefault(0L, List.of()).stream()
+                .filter(kept -> topic.specs().stream().anyMatch(kept::stopsRetentionOf))
+                .forEach(kept -> problems.add(
+                        "Recovery report " + kept.id() + ", " + kept.report().detail()));
         for (PartitionSpec spec : topic.specs()) {
             String partition = "Partition " + spec.ref().partitionId();
             var open = reports.getOrDefault(spec.incarnation(), List.of());

@@ -22,12 +22,14 @@ import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.OffsetStore.ConsumerOffset;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.SealedSegment;
+import io.keptlog.storage.RecoveryReports;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -38,6 +40,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A segment stays as long as a consumer that stores its offset has not read all of it; without stored offsets nothing protects it. The
  * active segment always stays. A crash may bring back segments whose deletion was not recorded yet; the next round deletes them again.
+ * Nothing is deleted while limits or offsets may be missing because of damage.
  */
 public final class RetentionService implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RetentionService.class);
@@ -50,11 +53,12 @@ public final class RetentionService implements AutoCloseable {
     private final Catalog catalog;
     private final OpenLogs openLogs;
     private final OffsetStore offsets;
+    private final RecoveryReports reports;
     private final ServiceObserver observer;
     private final InstantSource clock;
     private final Duration interval;
     private final PeriodicTask task;
-    /** The time of the last warning about a consumer that holds back retention, by topic (as a reference with partition 0). */
+    /** The time of the last warning that something holds back retention, by topic (as a reference with partition 0). */
     private final Cache<PartitionRef, Instant> warned =
             Caffeine.newBuilder().maximumSize(WARNED_TOPICS_MAX).build();
 
@@ -62,12 +66,14 @@ public final class RetentionService implements AutoCloseable {
             Catalog catalog,
             OpenLogs openLogs,
             OffsetStore offsets,
+            RecoveryReports reports,
             ServiceObserver observer,
             InstantSource clock,
             Duration interval) {
         this.catalog = catalog;
         this.openLogs = openLogs;
         this.offsets = offsets;
+        this.reports = reports;
         this.observer = observer;
         this.clock = clock;
         this.interval = interval;
@@ -149,7 +155,7 @@ public final class RetentionService implements AutoCloseable {
      * Deletes up to {@code count} of a partition's oldest sealed segments; fewer if there are fewer or consumers still need them.
      *
      * @throws KeptlogException STREAM_ID_NOT_FOUND, TOPIC_ID_NOT_FOUND, PARTITION_NOT_FOUND, TRANSIENT_NOT_ACCEPTED, SYNC_FAILED,
-     *     PRODUCE_TIMEOUT: nothing was deleted
+     *     PRODUCE_TIMEOUT, CATALOG_FENCED, OFFSETS_FENCED: nothing was deleted
      */
     public void deleteOldest(Identifier stream, Identifier topic, long partitionId, long count) {
         PartitionSpec spec = CatalogLookup.partition(catalog.state(), stream, topic, partitionId, Missing.SPECIFIC);
@@ -177,10 +183,21 @@ public final class RetentionService implements AutoCloseable {
         ConsumerOffset slowest = offsets.list(log.spec()).stream()
                 .min(Comparator.comparingLong(ConsumerOffset::offset))
                 .orElse(null);
+        // A cluster notices lost offsets when they are read, so this comes after that.
+        KeptlogException doubt = endOffset > 0 ? doubt(log.spec()) : null;
+        if (doubt != null) {
+            if (reason != Gap.Reason.RETENTION) {
+                throw doubt;
+            }
+            if (mayWarn(log.spec().ref())) {
+                LOG.warn("partition {}: retention is paused. {}", log.spec().ref(), doubt.reason());
+            }
+            return;
+        }
         long end = endOffset;
         if (slowest != null && slowest.offset() + 1 < endOffset) {
             end = slowest.offset() + 1;
-            if (reason == Gap.Reason.RETENTION) {
+            if (reason == Gap.Reason.RETENTION && mayWarn(log.spec().ref())) {
                 warn(log.spec().ref(), slowest, endOffset, why);
             }
         }
@@ -200,15 +217,37 @@ public final class RetentionService implements AutoCloseable {
                 why);
     }
 
-    /** A consumer that never comes back holds its segments forever, so name it; at most once an hour for each topic. */
-    private void warn(PartitionRef partition, ConsumerOffset slowest, long endOffset, String why) {
+    /** Why the known limits and offsets cannot be trusted; null if they can. */
+    private @Nullable KeptlogException doubt(PartitionSpec spec) {
+        if (catalog.damage() != null) {
+            return new KeptlogException(
+                    ErrorCode.CATALOG_FENCED, "No messages are deleted while the catalog is damaged.");
+        }
+        return reports.kept().stream()
+                .filter(kept -> kept.stopsRetentionOf(spec))
+                .findFirst()
+                .map(kept -> new KeptlogException(
+                        ErrorCode.OFFSETS_FENCED,
+                        "No messages are deleted while recovery report " + kept.id()
+                                + " is open. Check the topics' limits and the consumers' offsets, then run: keptlog recovery resolve "
+                                + kept.id()))
+                .orElse(null);
+    }
+
+    /** Once an hour for each topic. */
+    private boolean mayWarn(PartitionRef partition) {
         var topic = new PartitionRef(partition.streamId(), partition.topicId(), 0);
         Instant now = clock.instant();
         Instant last = warned.getIfPresent(topic);
         if (last != null && now.isBefore(last.plus(WARN_EVERY))) {
-            return;
+            return false;
         }
         warned.put(topic, now);
+        return true;
+    }
+
+    /** A consumer that never comes back holds its segments forever, so name it. */
+    private static void warn(PartitionRef partition, ConsumerOffset slowest, long endOffset, String why) {
         LOG.warn(
                 "partition {}: retention cannot delete all messages up to offset {} ({}), because {} {} has stored"
                         + " offset {} and still needs the messages after it. If this consumer will not come back, delete"

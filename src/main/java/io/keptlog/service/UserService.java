@@ -51,6 +51,11 @@ public final class UserService {
         return checked;
     }
 
+    /** Whether the catalog is damaged, and may have users, permissions or tokens that were deleted. */
+    public boolean mayBeOutdated() {
+        return catalog.damage() != null;
+    }
+
     private <C extends CatalogChange> C change(Function<CatalogState, C> decide) {
         return catalog.change(state -> {
             check.accept(state);

@@ -6,6 +6,7 @@ import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
 import java.util.List;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /** The streams, topics, users and tokens of this server, on stable storage. A read is one volatile read; changes run one at a time. */
 public interface Catalog extends AutoCloseable {
@@ -30,6 +31,11 @@ public interface Catalog extends AutoCloseable {
 
     default <C extends CatalogChange> C change(Function<CatalogState, C> decide) {
         return change(decide, () -> {});
+    }
+
+    /** Why the state may lack changes that were acknowledged, such as a deleted user or a longer retention; null if it is complete. */
+    default @Nullable String damage() {
+        return null;
     }
 
     /** Why changes are refused until a restart or a repair; empty when they are not. */

@@ -45,6 +45,14 @@ class RetentionServiceTest {
     }
 
     @Test
+    void nothingIsDeletedWhileTheCatalogIsDamaged() {
+        aLogOfThreeHours(Map.of("message_expiry", "1 min"));
+        server.catalogStore.damage("both copies are damaged");
+        server.retention.round();
+        assertThat(first()).isZero();
+    }
+
+    @Test
     void theActiveSegmentIsNeverDeleted() {
         aLogOfThreeHours(Map.of("message_expiry", "1 min"));
         server.passes(Duration.ofDays(30));

@@ -18,6 +18,7 @@ import io.keptlog.storage.InMemoryCatalog;
 import io.keptlog.storage.InMemoryOffsetStore;
 import io.keptlog.storage.InMemoryPartitionLog;
 import io.keptlog.storage.InMemoryPartitionLogs;
+import io.keptlog.storage.InMemoryReports;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
@@ -60,8 +61,14 @@ public final class ServiceFixture {
             new PollService(catalogStore, openLogs, offsetStore, strategies, ServiceObserver.NONE, TIMEOUT);
     public final OffsetService offsets = new OffsetService(catalogStore, openLogs, offsetStore, strategies, TIMEOUT);
     public final GroupService groups = new GroupService(catalogStore, offsetStore, clock);
-    public final RetentionService retention =
-            new RetentionService(catalogStore, openLogs, offsetStore, ServiceObserver.NONE, clock, Duration.ofHours(1));
+    public final RetentionService retention = new RetentionService(
+            catalogStore,
+            openLogs,
+            offsetStore,
+            new InMemoryReports(),
+            ServiceObserver.NONE,
+            clock,
+            Duration.ofHours(1));
 
     public void passes(Duration time) {
         now.updateAndGet(t -> t.plus(time));

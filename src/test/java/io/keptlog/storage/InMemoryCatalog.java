@@ -8,12 +8,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /** A catalog for tests that forgets everything with the process. Keeps the order and atomicity of the real one. */
 public final class InMemoryCatalog implements Catalog {
     private volatile CatalogState state = CatalogState.EMPTY;
     private final List<CatalogChange> changes = new ArrayList<>();
     private final List<Fault> faults = new CopyOnWriteArrayList<>();
+    private volatile @Nullable String damage;
 
     @Override
     public CatalogState state() {
@@ -37,6 +39,15 @@ public final class InMemoryCatalog implements Catalog {
     /** Makes {@link #faults} report this one. */
     public void report(Fault fault) {
         faults.add(fault);
+    }
+
+    public void damage(String what) {
+        damage = what;
+    }
+
+    @Override
+    public @Nullable String damage() {
+        return damage;
     }
 
     @Override

@@ -95,7 +95,13 @@ public final class FileCatalog implements Catalog {
             String refusal = refusal(data, loaded, replay);
             var catalog = new FileCatalog(settings, environment, syncMaxMillis, replay.state(), refusal);
             if (refusal != null) {
-                catalog.journal.report(reports::add, loaded, Action.REFUSED, refusal);
+                catalog.journal.report(
+                        reports::add,
+                        loaded,
+                        Action.REFUSED,
+                        refusal
+                                + ". Recent changes of topics and users may be missing, so nothing is changed or deleted, and only root can log in, with its password."
+                                + " Stop the server and restore the directory catalog/ from a backup.");
                 return catalog;
             }
             if (loaded.condition() == Condition.TORN) {
@@ -246,6 +252,11 @@ public final class FileCatalog implements Catalog {
             case CatalogChange.PasswordChanged c -> true;
             default -> false;
         };
+    }
+
+    @Override
+    public @Nullable String damage() {
+        return refusal;
     }
 
     @Override

@@ -87,8 +87,7 @@ public final class FileOffsetStore implements OffsetStore {
                     || !understood
                     || (loaded.condition() == Condition.EMPTY && data.made(PART));
             if (damaged) {
-                boolean beyond = store.replay(loaded.beyond());
-                LOG.warn("{}: {} records beyond the damage were recovered", COMPONENT, beyond ? "all" : "some");
+                boolean unused = store.replay(loaded.beyond());
             }
             store.report(loaded, damaged);
             store.journal.start(loaded);
@@ -105,7 +104,8 @@ public final class FileOffsetStore implements OffsetStore {
                     reports::add,
                     loaded,
                     Action.REBUILT,
-                    "some consumer offsets may be older than the last ones stored: " + loaded.detail());
+                    "consumer offsets may be missing, or older than the last ones stored: " + loaded.detail()
+                            + ". Retention deletes nothing until this report is resolved.");
         } else if (loaded.condition() == Condition.TORN) {
             journal.report(reports::add, loaded, Action.CUT, loaded.detail());
         }

@@ -276,7 +276,13 @@ public final class JournalRecovery {
                     1,
                     0,
                     length,
-                    path.getFileName() + " " + detail);
+                    name(path) + " " + detail);
+        }
+
+        /** With its directory, because the copies of a journal have the same file name. */
+        private static String name(Path path) {
+            int names = path.getNameCount();
+            return path.subpath(Math.max(0, names - 2), names).toString();
         }
 
         private static MemorySegment read(FileLayer files, Path path) throws IOException {
@@ -320,7 +326,7 @@ public final class JournalRecovery {
                     evidence,
                     end,
                     used,
-                    detail.isEmpty() ? "" : path.getFileName() + ": " + detail);
+                    detail.isEmpty() ? "" : name(path) + ": " + detail);
         }
 
         /** Where the zeros at the end of the file begin. They are most of the file, so they are compared page by page. */

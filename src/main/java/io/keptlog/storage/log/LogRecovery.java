@@ -273,22 +273,29 @@ final class LogRecovery {
             add(action, torn, tail.contentEnd(), tail.acknowledgedPossible(), quarantineFile);
         }
 
-        /** Messages are damaged that may have been acknowledged as persisted. */
+        /** Messages are damaged that may have been acknowledged as persisted. Does nothing if an open report says the same. */
         void damaged(Action action, Damage damage) {
-            add(action, damage, -1, true, null);
+            if (reports.kept().stream()
+                    .noneMatch(old -> old.isOpen()
+                            && isAbout(old.report(), action, damage)
+                            && old.report().detail().equals(damage.reason()))) {
+                add(action, damage, -1, true, null);
+            }
         }
 
         /** As {@link #damaged}, but reports only once what every start finds again until somebody repairs it. */
         void refused(Damage damage) {
-            boolean known = reports.list().stream()
-                    .anyMatch(old -> spec.ref().equals(old.partition())
-                            && old.incarnation() == spec.incarnation()
-                            && old.action() == Action.REFUSED
-                            && old.found() == damage.found()
-                            && old.fromOffset() == damage.fromOffset());
-            if (!known) {
+            if (reports.list().stream().noneMatch(old -> isAbout(old, Action.REFUSED, damage))) {
                 damaged(Action.REFUSED, damage);
             }
+        }
+
+        private boolean isAbout(RecoveryReport report, Action action, Damage damage) {
+            return spec.ref().equals(report.partition())
+                    && report.incarnation() == spec.incarnation()
+                    && report.action() == action
+                    && report.found() == damage.found()
+                    && report.fromOffset() == damage.fromOffset();
         }
 
         private void add(

@@ -483,7 +483,13 @@ public final class TailCheck {
         /** The fault of a segment whose header is gone, or never reached the disk. */
         static final String NO_HEADER = "has no segment header";
 
+        private static final String DAMAGED_HEADER = "has a damaged header";
         private static final int SECTOR_BYTES = 512;
+
+        /** Whether it is worth reading its frames. Each one proves by its own checksum that it belongs to this partition. */
+        public boolean mayHaveFrames() {
+            return fault == null || fault.equals(NO_HEADER) || fault.equals(DAMAGED_HEADER);
+        }
 
         /** Returns every segment file in the directory by base offset. */
         public static List<FoundSegment> list(FileLayer files, PartitionPaths paths, PartitionSpec spec)
@@ -505,7 +511,7 @@ public final class TailCheck {
                 String fault = null;
                 if (header == null) {
                     boolean unwritten = read < SECTOR_BYTES || FrameScanner.isZero(start.asSlice(0, SECTOR_BYTES));
-                    fault = unwritten ? NO_HEADER : "has a damaged header";
+                    fault = unwritten ? NO_HEADER : DAMAGED_HEADER;
                 } else if (!header.belongsTo(spec.ref(), spec.incarnation(), base)) {
                     fault = "belongs to another segment or incarnation";
                 }

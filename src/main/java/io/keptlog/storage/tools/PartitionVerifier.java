@@ -86,6 +86,9 @@ final class PartitionVerifier {
                 .filter(segment -> segment.baseOffset() >= start.firstOffset())
                 .toList();
         long last = segments.isEmpty() ? -1 : segments.getLast().baseOffset();
+        if (!segments.isEmpty() && segments.getFirst().baseOffset() > start.firstOffset() && start.damage() != null) {
+            missing(start.firstOffset(), segments.getFirst().baseOffset(), start);
+        }
         FrameChain chain = null;
         for (FoundSegment segment : segments) {
             if (chain != null && chain.endOffset() != segment.baseOffset()) {
@@ -95,19 +98,30 @@ final class PartitionVerifier {
             verifier.segments++;
             String fault = segment.fault();
             boolean unreadable = segment.unreadable();
+            boolean torn = start.isTorn(segment.baseOffset(), 0);
             try {
-                chain = fault == null ? segment(segment, segment.baseOffset() == last, chain, start) : null;
+                chain = fault == null || (segment.mayHaveFrames() && !torn)
+                        ? segment(segment, segment.baseOffset() == last, chain, start)
+                        : null;
             } catch (IOException e) {
                 fault = "cannot be read: " + e.getMessage();
                 unreadable = true;
                 chain = null;
             }
             boolean deleted = data.inUse() && !files.exists(segment.file()); // By retention, since it was listed.
-            if (fault != null && !deleted && !start.isTorn(segment.baseOffset(), 0)) {
-                damage(
+            if (fault != null && !deleted && !torn) {
+                long intactEnd = chain == null ? segment.baseOffset() : chain.endOffset();
+                verifier.add(
+                        Severity.DAMAGE,
+                        component,
                         unreadable ? Found.READ_ERROR : Found.MISSING_SEGMENT,
                         segment.file(),
-                        "The segment " + fault + ".");
+                        segment.baseOffset(),
+                        intactEnd,
+                        -1,
+                        -1,
+                        "The segment " + fault + "."
+                                + (intactEnd > segment.baseOffset() ? " A repair keeps its intact messages." : ""));
             }
         }
     }
@@ -186,7 +200,8 @@ final class PartitionVerifier {
             damage(
                     Found.DAMAGED_CHECKPOINT,
                     paths.checkpoint(),
-                    "The checkpoint is missing or damaged, so it cannot show whether the end of the log is complete.");
+                    "The checkpoint is missing or damaged, so it cannot show whether the end of the log is complete."
+                            + (start.damage() == null ? " The next start rebuilds it." : ""));
         }
         if (start.epochsDamaged() || (start.epochsOnDisk() == null && files.exists(paths.epochs()))) {
             damage(

@@ -65,12 +65,10 @@ public final class RepairPlanner {
             if (segment.baseOffset() < start.firstOffset()) {
                 continue;
             }
-            if (segment.fault() == null) {
-                chain = segment(segment.baseOffset(), chain);
-            } else {
+            if (segment.fault() != null) {
                 note("The segment at offset " + segment.baseOffset() + " " + segment.fault() + ".");
-                chain = null;
             }
+            chain = segment.mayHaveFrames() ? segment(segment.baseOffset(), chain) : null;
         }
         if (!cut) {
             loseUpTo(knownEnd());

@@ -110,6 +110,11 @@ class ScrubberTest {
                         .isTrue();
             }
             assertThat(told.damages).hasValue(1);
+            Told afterRestart = new Told(2 * sealed);
+            try (Scrubber scrub = scrub(node, machine, afterRestart)) {
+                scrub.start();
+                assertThat(afterRestart.segments.await(60, TimeUnit.SECONDS)).isTrue();
+            }
             assertThat(found(node)).singleElement().satisfies(report -> {
                 assertThat(report.partition()).isEqualTo(log.spec().ref());
                 assertThat(report.fromOffset()).isGreaterThanOrEqualTo(base);

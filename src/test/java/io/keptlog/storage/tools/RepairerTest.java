@@ -183,6 +183,24 @@ class RepairerTest {
         }
     }
 
+    @ParameterizedTest
+    @EnumSource(Mode.class)
+    void aDamagedSegmentHeaderCostsNoMessage(Mode mode) throws IOException {
+        Random random = new Random(5);
+        history(5, random, false);
+        DamagedLog files = new DamagedLog(machine, DATA, spec);
+        files.write(files.segments().get(1), 44, new byte[] {1, 2});
+        files.write(files.segments().get(2), 0, new byte[512]);
+
+        RepairPlan plan = repair(machine, mode);
+
+        assertThat(plan.damage()).isNotNull();
+        assertThat(plan.lost()).isEmpty();
+        assertThat(plan.keptMessages()).isEqualTo(appended.size());
+        machine = machine.processKill();
+        servesWhatWasKept(plan, random, mode.name());
+    }
+
     @Test
     void theReportsOfARefusedPartitionAreResolvedByItsRepair() throws IOException {
         Random random = new Random(4);

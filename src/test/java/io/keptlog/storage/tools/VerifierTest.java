@@ -13,6 +13,7 @@ import io.keptlog.storage.StoreNode;
 import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
 import io.keptlog.storage.file.FaultyFiles;
 import io.keptlog.storage.file.SimulatedFiles;
+import io.keptlog.storage.log.PartitionPaths;
 import io.keptlog.storage.tools.Verifier.Finding;
 import io.keptlog.storage.tools.Verifier.Finding.Severity;
 import io.keptlog.storage.tools.Verifier.ProgressListener;
@@ -75,6 +76,32 @@ class VerifierTest {
         assertThat(report.segments()).isGreaterThan(6);
         assertThat(report.journalRecords()).isPositive();
         assertThat(report.bytes()).isPositive();
+    }
+
+    @Test
+    void aMissingFirstSegmentIsNamedWithItsOwnOffsets() throws IOException {
+        List<Path> segments = files(0).segments();
+        files(0).delete(segments.getFirst());
+
+        assertThat(damages(check())).singleElement().satisfies(finding -> {
+            assertThat(finding.fromOffset()).isZero();
+            assertThat(finding.toOffset())
+                    .isEqualTo(PartitionPaths.logBase(segments.get(1)).orElseThrow());
+        });
+    }
+
+    @Test
+    void aDamagedSegmentHeaderIsOneFindingAndItsMessagesAreVerified() throws IOException {
+        files(0).write(files(0).segments().get(1), 44, new byte[] {1, 2});
+
+        Report report = check();
+
+        assertThat(damages(report))
+                .singleElement()
+                .extracting(Finding::detail)
+                .asString()
+                .contains("damaged header");
+        assertThat(report.messages()).isEqualTo(messages);
     }
 
     @Test
