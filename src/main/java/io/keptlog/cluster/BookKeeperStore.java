@@ -91,7 +91,7 @@ public final class BookKeeperStore implements AutoCloseable {
                 settings.httpAddress(),
                 peer.host() + ":" + peerServer.port(),
                 CatalogValues.FORMAT);
-        brokers = new Brokers(metadata, self, (int) settings.sessionTimeout().toMillis());
+        brokers = new Brokers(metadata, self, (int) settings.sessionTimeout().toMillis(), peers::abandon);
 
         bookieMonitor = new BookieMonitor(client, executor);
         pendingBytes = new SharedBytes(settings.pendingBytesMax());

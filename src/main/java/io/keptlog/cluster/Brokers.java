@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -35,6 +36,7 @@ final class Brokers {
     private final ClusterMetadata metadata;
     private final Broker self;
     private final long leaseNanos;
+    private final Consumer<String> gone;
     private final Map<String, Broker> known = new ConcurrentHashMap<>();
     private volatile long provenNanos;
     private volatile boolean proven;
@@ -54,8 +56,10 @@ final class Brokers {
      *
      * @param sessionTimeoutMillis of the metadata store; the lease is half of it. The leader hears of a session's requests to other servers with a delay of up to half a
      *     tick, and a session lasts at least two ticks
+     * @param gone is told the peer address of a broker whose session has ended
      */
-    Brokers(ClusterMetadata metadata, Broker self, int sessionTimeoutMillis) {
+    Brokers(ClusterMetadata metadata, Broker self, int sessionTimeoutMillis, Consumer<String> gone) {
+        this.gone = gone;
         this.metadata = metadata;
         this.self = self;
         this.leaseNanos = sessionTimeoutMillis * 1_000_000L / 2;
@@ -171,7 +175,13 @@ final class Brokers {
         }
         now.sort(Comparator.comparing(Broker::name).thenComparing(Broker::id));
         if (!now.equals(live)) {
+            List<Broker> before = live;
             live = List.copyOf(now);
+            before.stream()
+                    .map(Broker::peerAddress)
+                    .filter(address ->
+                            now.stream().noneMatch(b -> b.peerAddress().equals(address)))
+                    .forEach(gone);
             known.values().retainAll(now);
             if (registered) {
                 now.stream().filter(this::hasMyName).forEach(Brokers::reportTwin);

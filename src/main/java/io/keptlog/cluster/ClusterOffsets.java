@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster;
 
+import com.github.benmanes.caffeine.cache.Cache;
+import com.github.benmanes.caffeine.cache.Caffeine;
 import io.keptlog.cluster.PartitionOwnership.OwnedPartition;
 import io.keptlog.cluster.peer.PeerClient;
 import io.keptlog.domain.ConsumerKey;
@@ -28,14 +30,23 @@ final class ClusterOffsets implements OffsetStore {
     /** The same, but not all bookies are verified to sync. */
     private static final long REPLICATED = -2;
 
+    private static final int PARTITIONS_WRITTEN_MAX = 100_000;
+
     private final PartitionOwnership ownership;
     private final PeerClient peers;
     private final Duration writeTimeout;
+    /** The ledger of each partition's last write here. The partition may move away before the writer starts to wait. */
+    private final Cache<String, OffsetLedger> written;
 
     ClusterOffsets(PartitionOwnership ownership, PeerClient peers, Duration writeTimeout) {
         this.ownership = ownership;
         this.peers = peers;
         this.writeTimeout = writeTimeout;
+        written = Caffeine.newBuilder()
+                .expireAfterWrite(writeTimeout)
+                .maximumSize(PARTITIONS_WRITTEN_MAX)
+                .executor(Runnable::run)
+                .build();
     }
 
     private <T> T ask(
@@ -51,7 +62,12 @@ final class ClusterOffsets implements OffsetStore {
         return ownership.callOwner(
                 partition,
                 deadline,
-                owned -> here.apply(owned.offsets()),
+                owned -> {
+                    OffsetLedger ledger = owned.offsets();
+                    long number = here.apply(ledger);
+                    written.put(owned.name(), ledger);
+                    return number;
+                },
                 address -> there.apply(address).durability() == Durability.PERSISTED ? PERSISTED : REPLICATED);
     }
 
@@ -125,7 +141,11 @@ final class ClusterOffsets implements OffsetStore {
                     return Evidence.IN_PAGE_CACHE;
                 }
                 try {
-                    return ownership.acquire(partition).offsets().awaitReplicated(end, deadline);
+                    OffsetLedger ledger = written.getIfPresent(PartitionStorage.name(partition));
+                    return (ledger != null
+                                    ? ledger
+                                    : ownership.acquire(partition).offsets())
+                            .awaitReplicated(end, deadline);
                 } catch (KeptlogException e) {
                     throw ClusterErrors.afterAppend(e);
                 }

@@ -217,7 +217,7 @@ final class ForwardingLog implements PartitionLog, LedgerSyncTarget {
                     known = end;
                     watch.tell();
                 }
-            } catch (KeptlogException e) {
+            } catch (RuntimeException e) {
                 // The readers look for themselves, and get the error.
                 watch.tell();
                 LockSupport.parkNanos(this, WATCH_RETRY_NANOS);

@@ -69,6 +69,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     private long entries;
     private long lastEntryId = -1;
     private boolean broken;
+    private boolean closing;
 
     /** The stored name of the ledger. */
     private record Pointer(long ledgerId, long version) {
@@ -219,7 +220,9 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     private void awaitConfirmed(long number, Deadline deadline) {
         deadline.await(changed, () -> confirmed >= number || broken);
         if (confirmed < number) {
-            throw ClusterErrors.unavailable("The newest consumer offset is not confirmed yet.");
+            throw closing
+                    ? ClusterErrors.notPrimary()
+                    : ClusterErrors.unavailable("The newest consumer offset is not confirmed yet.");
         }
     }
 
@@ -274,6 +277,9 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     }
 
     private long append(byte[] record) {
+        if (closing) {
+            throw ClusterErrors.notPrimary();
+        }
         if (broken) {
             throw ClusterErrors.unavailable("The consumer offsets are recovering from a failed write.");
         }
@@ -345,11 +351,20 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
         return locked(() -> confirmed);
     }
 
+    /** Refuses new writes. Returns whether those in flight were answered in time. */
+    boolean drain(Deadline deadline) {
+        return locked(() -> {
+            closing = true;
+            return deadline.await(changed, () -> confirmed >= newest || broken);
+        });
+    }
+
     /** Refuses further writes. The next owner recovers the ledger. */
     @Override
     public void close() {
         lock.lock();
         try {
+            closing = true;
             broken = true;
             changed.signalAll();
             if (ledger != null) {

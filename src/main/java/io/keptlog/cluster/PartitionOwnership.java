@@ -581,10 +581,16 @@ final class PartitionOwnership implements LocalPartitions {
             return offsets;
         }
 
-        /** Refuses new appends. Returns whether those in flight were answered in time. */
+        /** Refuses new messages and offsets. Returns whether those in flight were answered in time. */
         boolean drain(Deadline deadline) {
             LedgerLog writable = writableLog();
-            return writable == null || writable.drain(deadline);
+            boolean messages = writable == null || writable.drain(deadline);
+            OffsetLedger open;
+            synchronized (this) {
+                closed = true;
+                open = offsets;
+            }
+            return (open == null || open.drain(deadline)) && messages;
         }
 
         synchronized void close() {

@@ -375,7 +375,7 @@ class ClusterCatalogTest {
     @Test
     void aNewFormatIsUsedWhenAllBrokersKnowItAndRefusesOlderOnes() {
         var metadata = new ClusterMetadata(store);
-        var newer = new Brokers(metadata, new Broker("1", "newer", "a:1", "a:2", 3), 10_000);
+        var newer = new Brokers(metadata, new Broker("1", "newer", "a:1", "a:2", 3), 10_000, address -> {});
         newer.keepAlive();
         metadata.create(
                 "/keptlog/brokers/2",
@@ -411,7 +411,7 @@ class ClusterCatalogTest {
                 {"id":"1","name":"old","httpAddress":"b:1","peerAddress":"b:2"}
                 """
                         .getBytes(StandardCharsets.UTF_8));
-        var brokers = new Brokers(metadata, new Broker("2", "new", "a:1", "a:2", 2), 10_000);
+        var brokers = new Brokers(metadata, new Broker("2", "new", "a:1", "a:2", 2), 10_000, address -> {});
         brokers.keepAlive();
         assertThat(brokers.live()).extracting(Broker::name).containsExactly("new", "old");
         assertThat(brokers.catalogFormat()).isZero();

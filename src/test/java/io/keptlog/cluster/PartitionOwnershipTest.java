@@ -21,7 +21,9 @@ import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.TailWatch;
 import io.keptlog.system.harness.Await;
@@ -35,6 +37,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -48,6 +51,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Which broker owns a partition, and how partitions move. */
 @Timeout(180)
@@ -145,8 +150,9 @@ class PartitionOwnershipTest {
     }
 
     /** Each broker asks the owner again after 10 s, which must not be what wakes its readers. */
-    @Test
-    void readersWhoWaitOnAnyBrokerGetTheFirstMessageAfterAMoveAtOnce() throws Exception {
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aWaitingReaderGetsTheFirstMessageAfterAMoveAtOnce(boolean atOldOwner) throws Exception {
         try (var cluster = new LocalCluster(directory, 2);
                 BookKeeperStore first = cluster.openBroker("first")) {
             PartitionRef topic = createTopic(first, 1, Map.of());
@@ -155,12 +161,9 @@ class PartitionOwnershipTest {
                     var readers = Executors.newVirtualThreadPerTaskExecutor()) {
                 Awaitility.await("the first one knows the second one")
                         .until(() -> first.replication().brokers().size() == 2);
-                var ends = new ArrayList<Future<Long>>();
-                for (BookKeeperStore broker : List.of(first, second)) {
-                    PartitionLog log = log(broker, topic);
-                    ends.add(readers.submit(() -> log.watch(Visibility.TOPIC)
-                            .awaitBeyond(1, () -> log.status().visibleEnd(), Deadline.inMillis(30_000))));
-                }
+                PartitionLog log = log(atOldOwner ? first : second, topic);
+                Future<Long> end = readers.submit(() -> log.watch(Visibility.TOPIC)
+                        .awaitBeyond(1, () -> log.status().visibleEnd(), Deadline.inMillis(30_000)));
                 TailWatch atOwner =
                         first.ownership().open().iterator().next().log().watch(Visibility.TOPIC);
                 Awaitility.await("the owner is asked").until(atOwner::isWatched);
@@ -168,9 +171,49 @@ class PartitionOwnershipTest {
                 first.handOver();
                 append(log(second, topic), "after");
 
-                for (Future<Long> end : ends) {
-                    assertThat(end.get(4, TimeUnit.SECONDS)).isEqualTo(2);
+                assertThat(end.get(4, TimeUnit.SECONDS)).isEqualTo(2);
+            }
+        }
+    }
+
+    @Test
+    void consumersNoticeNothingOfAHandOver() throws Exception {
+        try (var cluster = new LocalCluster(directory, 2);
+                BookKeeperStore first = cluster.openBroker("first")) {
+            PartitionRef topic = createTopic(first, PARTITIONS, Map.of());
+            appendToAll(first, topic);
+            var stop = new AtomicBoolean();
+            var started = new CountDownLatch(2 * PARTITIONS);
+            var consumers = new ArrayList<Future<?>>();
+            try (BookKeeperStore second = cluster.openBroker("second");
+                    var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+                try (AutoCloseable stopping = () -> stop.set(true)) {
+                    for (int p = 0; p < PARTITIONS; p++) {
+                        PartitionSpec spec = log(first, topic, p).spec();
+                        consumers.add(threads.submit(() -> consume(first.offsets(), spec, 1, started, stop)));
+                        consumers.add(threads.submit(() -> consume(second.offsets(), spec, 2, started, stop)));
+                    }
+                    assertThat(started.await(1, TimeUnit.MINUTES)).isTrue();
+                    Awaitility.await("the first one knows the second one")
+                            .until(() -> first.replication().brokers().size() == 2);
+                    first.handOver();
                 }
+                for (Future<?> consumer : consumers) {
+                    consumer.get();
+                }
+            }
+        }
+    }
+
+    private static void consume(
+            OffsetStore offsets, PartitionSpec spec, int id, CountDownLatch started, AtomicBoolean stop) {
+        var consumer = new ConsumerKey(ConsumerKey.Kind.CONSUMER, id);
+        for (long offset = 0; !stop.get(); offset++) {
+            long write = offsets.store(spec, consumer, offset);
+            offsets.syncTarget(spec).awaitReplicated(write, Deadline.inMillis(10_000));
+            assertThat(offsets.get(spec, consumer)).hasValue(offset);
+            if (offset == 0) {
+                started.countDown();
             }
         }
     }
@@ -209,10 +252,13 @@ class PartitionOwnershipTest {
             offsets.awaitReplicated(number, Deadline.inMillis(5_000));
 
             cluster.bookies().forEach(LocalBookie::close);
+            long unconfirmed = broker.offsets().store(log.spec(), new ConsumerKey(ConsumerKey.Kind.CONSUMER, 2), 0);
             broker.ownership().dropAll();
             assertThat(log.syncTarget().persistedEnd()).isLessThanOrEqualTo(end);
             refused(ErrorCode.PRODUCE_TIMEOUT, () -> log.syncTarget().awaitReplicated(end, Deadline.inMillis(1_000)));
-            refused(ErrorCode.PRODUCE_TIMEOUT, () -> offsets.awaitReplicated(number, Deadline.inMillis(1_000)));
+            assertThat(offsets.awaitReplicated(number, Deadline.inMillis(1_000)).copies())
+                    .isEqualTo(2);
+            refused(ErrorCode.PRODUCE_TIMEOUT, () -> offsets.awaitReplicated(unconfirmed, Deadline.inMillis(1_000)));
         }
     }
 
@@ -223,7 +269,7 @@ class PartitionOwnershipTest {
                 var own = new ClusterMetadata(cluster.metadataUri(), 10_000);
                 var other = new ClusterMetadata(cluster.metadataUri(), 10_000)) {
             var self = new Broker("id-1", "broker", "127.0.0.1:1", "127.0.0.1:2", CatalogValues.FORMAT);
-            var brokers = new Brokers(own, self, 10_000);
+            var brokers = new Brokers(own, self, 10_000, address -> {});
             assertThat(brokers.keepAlive()).isFalse();
             brokers.letGo();
             assertThat(brokers.keepAlive()).isTrue();
@@ -258,7 +304,10 @@ class PartitionOwnershipTest {
                                     ? CompletableFuture.failedFuture(new MetadataStoreException("no leader"))
                                     : method.invoke(store.store(), arguments));
             var brokers = new Brokers(
-                    new ClusterMetadata(follower), new Broker("id", "broker", "127.0.0.1:1", "127.0.0.1:2", 1), 2_000);
+                    new ClusterMetadata(follower),
+                    new Broker("id", "broker", "127.0.0.1:1", "127.0.0.1:2", 1),
+                    2_000,
+                    address -> {});
             brokers.keepAlive();
             brokers.letGo();
             assertThat(brokers.keepAlive()).isTrue();

@@ -162,6 +162,14 @@ public final class PeerClient implements AutoCloseable {
         return channel;
     }
 
+    /** Ends all calls to a broker that has lost its session. If it is frozen or has no power, nothing else would end them before their deadline. */
+    public void abandon(String address) {
+        ManagedChannel channel = channels.asMap().remove(address);
+        if (channel != null) {
+            channel.shutdownNow();
+        }
+    }
+
     private static OffsetRequest offset(PartitionSpec spec, long offset) {
         return OffsetRequest.newBuilder()
                 .setPartition(PeerCodec.partition(spec))

@@ -30,7 +30,9 @@ import java.security.KeyStore;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.TrustManager;
@@ -99,6 +101,29 @@ class PeerServerTest {
         client.catalogChanged(address, Deadline.inMillis(5_000));
         assertRefused(ErrorCode.PRODUCE_TIMEOUT, () -> deleteSegments(client, 300));
         stop.countDown();
+    }
+
+    @Test
+    void aQuestionToASilentBrokerEndsWhenItIsAbandoned() throws Exception {
+        var asked = new CountDownLatch(1);
+        var stop = new CountDownLatch(1);
+        when(partitions.readableLog(any(), anyLong())).thenAnswer(call -> {
+            asked.countDown();
+            stop.await();
+            throw new KeptlogException(ErrorCode.SHUTTING_DOWN, "too late");
+        });
+        start();
+        var question = CompletableFuture.runAsync(
+                () -> assertRefused(
+                        ErrorCode.NOT_PRIMARY, () -> client.status(address, partition, Deadline.inMillis(60_000))),
+                Thread::startVirtualThread);
+        try {
+            asked.await();
+            client.abandon(address);
+            question.get(10, TimeUnit.SECONDS);
+        } finally {
+            stop.countDown();
+        }
     }
 
     @Test
