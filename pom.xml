@@ -521,6 +521,10 @@
           <!-- Tests are too short for the second compiler to pay off, and many of them mostly wait. -->
           <argLine>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=256m @{argLine} ${keptlog.jvm} ${keptlog.test.jvm}</argLine>
           <forkCount>2</forkCount>
+          <!-- No command of a test may ask for a password on the developer's terminal. -->
+          <environmentVariables>
+            <KEPTLOG_CLIENT_PROMPT>never</KEPTLOG_CLIENT_PROMPT>
+          </environmentVariables>
           <groups>${included.tags}</groups>
           <excludedGroups>${excluded.tags}</excludedGroups>
           <trimStackTrace>false</trimStackTrace>
@@ -532,6 +536,10 @@
         <configuration>
           <argLine>${keptlog.system.jvm} @{argLine} ${keptlog.jvm}</argLine>
           <forkCount>${keptlog.system.forks}</forkCount>
+          <!-- No command of a test may ask for a password on the developer's terminal. -->
+          <environmentVariables>
+            <KEPTLOG_CLIENT_PROMPT>never</KEPTLOG_CLIENT_PROMPT>
+          </environmentVariables>
           <groups>${included.tags}</groups>
           <excludedGroups>${excluded.tags}</excludedGroups>
           <trimStackTrace>false</trimStackTrace>

@@ -16,12 +16,13 @@ import urllib.error
 import urllib.request
 
 TOPIC = os.environ.get("KEPTLOG_CLIENT_URL", "http://127.0.0.1:3000") + "/streams/shop/topics/orders"
-USER = os.environ["KEPTLOG_ROOT_USERNAME"] + ":" + os.environ["KEPTLOG_ROOT_PASSWORD"]
+USER = os.environ.get("KEPTLOG_ROOT_USERNAME", "") + ":" + os.environ.get("KEPTLOG_ROOT_PASSWORD", "")
 
 db = sqlite3.connect("orders.db")
 db.executescript("""
     create table if not exists producer (id integer);
     create table if not exists orders (sequence integer primary key, text text, sent integer default 0);
+    create table if not exists refused (sequence integer primary key);
     create table if not exists shipped (offset integer primary key, text text);
 """)
 
@@ -52,11 +53,24 @@ def order(text):
         db.execute("insert into orders (text) values (?)", [text])
     [producer] = db.execute("select id from producer").fetchone()
     for sequence, unsent in db.execute("select sequence, text from orders where not sent order by sequence").fetchall():
-        call("POST", "/messages", unsent.encode(), {
-            "Content-Type": "application/octet-stream", "Keptlog-Partition": "0",
-            "Keptlog-Producer-Id": producer, "Keptlog-Producer-Epoch": 0, "Keptlog-Producer-Sequence": sequence})
+        # After a refused order the sequence has a gap, which the server only allows in a new epoch.
+        [epoch] = db.execute("select count(*) from refused").fetchone()
+        refused = False
+        try:
+            call("POST", "/messages", unsent.encode(), {
+                "Content-Type": "application/octet-stream", "Keptlog-Partition": "0",
+                "Keptlog-Producer-Id": producer, "Keptlog-Producer-Epoch": epoch, "Keptlog-Producer-Sequence": sequence})
+        except urllib.error.HTTPError as e:
+            if e.code not in (400, 413):
+                raise
+            print(f"refused: {unsent}: {e.read().decode()}", file=sys.stderr)
+            refused = True
         with db:
             db.execute("update orders set sent = 1 where sequence = ?", [sequence])
+            if refused:
+                db.execute("insert into refused values (?)", [sequence])
+    if refused:
+        sys.exit(1)
     print("accepted:", text)
 
 
@@ -75,10 +89,15 @@ def ship():
              {"Content-Type": "application/json"})
 
 
-if len(sys.argv) == 3 and sys.argv[1] == "order":
-    order(sys.argv[2])
-elif sys.argv[1:] == ["ship"]:
-    ship()
-else:
-    print(f"Usage: {sys.argv[0]} order TEXT | ship", file=sys.stderr)
-    sys.exit(2)
+try:
+    if len(sys.argv) == 3 and sys.argv[1] == "order":
+        order(sys.argv[2])
+    elif sys.argv[1:] == ["ship"]:
+        ship()
+    else:
+        print(f"Usage: {sys.argv[0]} order TEXT | ship", file=sys.stderr)
+        sys.exit(2)
+except urllib.error.HTTPError as e:
+    sys.exit(f"Status {e.code}: {e.read().decode()}")
+except (OSError, http.client.HTTPException) as e:
+    sys.exit(f"No answer within a minute: {e}")

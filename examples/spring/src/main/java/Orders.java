@@ -15,10 +15,12 @@ import java.util.concurrent.ThreadLocalRandom;
 import org.springframework.core.retry.RetryPolicy;
 import org.springframework.core.retry.RetryTemplate;
 import org.springframework.http.MediaType;
+import org.springframework.web.client.HttpClientErrorException;
 import org.springframework.web.client.HttpClientErrorException.TooManyRequests;
 import org.springframework.web.client.HttpServerErrorException;
 import org.springframework.web.client.ResourceAccessException;
 import org.springframework.web.client.RestClient;
+import org.springframework.web.client.RestClientException;
 
 /**
  * An order service with Spring's RestClient. See README.md in the directory examples.
@@ -41,7 +43,8 @@ public class Orders {
             .baseUrl(System.getenv().getOrDefault("KEPTLOG_CLIENT_URL", "http://127.0.0.1:3000")
                     + "/streams/shop/topics/orders")
             .defaultHeaders(headers -> headers.setBasicAuth(
-                    System.getenv("KEPTLOG_ROOT_USERNAME"), System.getenv("KEPTLOG_ROOT_PASSWORD")))
+                    System.getenv().getOrDefault("KEPTLOG_ROOT_USERNAME", ""),
+                    System.getenv().getOrDefault("KEPTLOG_ROOT_PASSWORD", "")))
             .build();
 
     /** Repeats a request until the server has answered it, for up to a minute. */
@@ -52,10 +55,18 @@ public class Orders {
             .build());
 
     public static void main(String[] args) throws IOException {
-        switch (args[0]) {
-            case "order" -> new Orders().order(args[1]);
-            case "ship" -> new Orders().ship();
-            default -> throw new IllegalArgumentException(args[0]);
+        try {
+            if (args.length == 2 && args[0].equals("order")) {
+                new Orders().order(args[1]);
+            } else if (args.length == 1 && args[0].equals("ship")) {
+                new Orders().ship();
+            } else {
+                System.err.println("Usage: Orders order TEXT | ship");
+                System.exit(2);
+            }
+        } catch (RestClientException e) {
+            System.err.println(e.getMessage());
+            System.exit(1);
         }
     }
 
@@ -65,26 +76,48 @@ public class Orders {
      */
     void order(String text) throws IOException {
         if (Files.notExists(PRODUCER)) {
-            replace(SENT, "0");
+            replace(SENT, "0 0");
             replace(PRODUCER, Long.toString(ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE)));
         }
         // If a power failure took the line, the next order would get its number.
         Files.writeString(ORDERS, text + "\n", CREATE, APPEND, DSYNC);
         List<String> orders = Files.readAllLines(ORDERS);
-        int sent = Integer.parseInt(Files.readString(SENT));
+        String[] state = Files.readString(SENT).split(" ");
+        int epoch = state.length > 1 ? Integer.parseInt(state[1]) : 0;
         String producer = Files.readString(PRODUCER);
+        boolean refused = false;
+        for (int sequence = Integer.parseInt(state[0]); sequence < orders.size(); sequence++) {
+            try {
+                send(orders.get(sequence), producer, epoch, sequence);
+                refused = false;
+            } catch (HttpClientErrorException e) {
+                if (!List.of(400, 413).contains(e.getStatusCode().value())) {
+                    throw e;
+                }
+                System.err.println("refused: " + orders.get(sequence) + ": " + e.getResponseBodyAsString());
+                refused = true;
+                // The sequence now has a gap, which the server only allows in a new epoch.
+                epoch++;
+            }
+            replace(SENT, (sequence + 1) + " " + epoch);
+        }
+        if (refused) {
+            System.exit(1);
+        }
+        System.out.println("accepted: " + text);
+    }
+
+    private void send(String text, String producer, int epoch, int sequence) {
         retry.invoke(() -> topic.post()
                 .uri("/messages")
-                .contentType(MediaType.APPLICATION_NDJSON)
+                .contentType(MediaType.APPLICATION_OCTET_STREAM)
                 .header("Keptlog-Partition", "0")
                 .header("Keptlog-Producer-Id", producer)
-                .header("Keptlog-Producer-Epoch", "0")
-                .header("Keptlog-Producer-Sequence", Integer.toString(sent))
-                .body(String.join("\n", orders.subList(sent, orders.size())).getBytes(UTF_8))
+                .header("Keptlog-Producer-Epoch", Integer.toString(epoch))
+                .header("Keptlog-Producer-Sequence", Integer.toString(sequence))
+                .body(text.getBytes(UTF_8))
                 .retrieve()
                 .toBodilessEntity());
-        replace(SENT, Integer.toString(orders.size()));
-        System.out.println("accepted: " + text);
     }
 
     /** Writes a file that has its content completely or does not exist, even if this process is killed. */

@@ -6,15 +6,18 @@ import io.keptlog.cli.BenchLoad.Tally;
 import io.keptlog.cli.BenchLoad.Workload;
 import io.keptlog.cli.BenchReport.Measurement;
 import io.keptlog.cli.Output.Progress;
+import io.keptlog.cli.SharedOptions.Acks;
 import io.keptlog.cli.SharedOptions.Levels;
 import io.keptlog.cli.SharedOptions.OutputOption;
 import io.keptlog.cli.SharedOptions.OutputOption.Format;
 import io.keptlog.cli.SharedOptions.ServerOptions;
+import io.keptlog.cli.SharedOptions.Time;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -22,24 +25,29 @@ import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 @Command(
         name = "bench",
         description =
                 "Measures throughput and latency of a running server over HTTP: of produce, of poll, or end to end."
-                        + " Creates its own stream and deletes it afterwards.",
+                        + " Creates its own stream and deletes it afterwards, also after Ctrl-C.",
         footer = "Exit code: 0 measured, 1 measured, but some requests failed, 2 not measured.")
 final class BenchCommand implements Callable<Integer> {
     static final int MEASURED = 0;
     static final int FAILURES = 1;
     static final int NOT_MEASURED = 2;
 
-    private static final double MILLIS = 1000;
+    @Spec
+    private CommandSpec spec = CommandSpec.create();
 
     @Mixin
     private final ServerOptions server = new ServerOptions();
@@ -47,6 +55,7 @@ final class BenchCommand implements Callable<Integer> {
     @Option(
             names = "--workload",
             paramLabel = "KIND",
+            completionCandidates = Workloads.class,
             defaultValue = "produce",
             description = "produce, poll or end-to-end. Default: ${DEFAULT-VALUE}.")
     private String workload = "produce";
@@ -63,6 +72,7 @@ final class BenchCommand implements Callable<Integer> {
     @Option(
             names = "--ack",
             paramLabel = "MODE",
+            completionCandidates = Acks.class,
             defaultValue = "replicated",
             description = "replicated: wait for the durability level. none: do not wait. Default: ${DEFAULT-VALUE}.")
     private String ack = "replicated";
@@ -106,10 +116,11 @@ final class BenchCommand implements Callable<Integer> {
 
     @Option(
             names = "--duration",
-            paramLabel = "SECONDS",
-            defaultValue = "10",
-            description = "Seconds per level. Default: ${DEFAULT-VALUE}.")
-    private double seconds;
+            paramLabel = "TIME",
+            converter = Time.class,
+            defaultValue = "10s",
+            description = "Time per level, such as 30s or 2m. Default: ${DEFAULT-VALUE}.")
+    private Duration length = Duration.ZERO;
 
     @Option(
             names = "--count",
@@ -120,10 +131,11 @@ final class BenchCommand implements Callable<Integer> {
 
     @Option(
             names = "--warm-up",
-            paramLabel = "SECONDS",
-            defaultValue = "5",
-            description = "Seconds of warm-up per level. Default: ${DEFAULT-VALUE}.")
-    private double warmUpSeconds;
+            paramLabel = "TIME",
+            converter = Time.class,
+            defaultValue = "5s",
+            description = "Warm-up per level. Default: ${DEFAULT-VALUE}.")
+    private Duration warmUp = Duration.ZERO;
 
     @Option(
             names = "--json",
@@ -141,13 +153,23 @@ final class BenchCommand implements Callable<Integer> {
     @Option(names = "--keep", description = "Do not delete the stream.")
     private boolean keep;
 
+    private boolean hasResult;
+
+    /** For completion. */
+    static final class Workloads implements Iterable<String> {
+        @Override
+        public Iterator<String> iterator() {
+            return Stream.of(Workload.values()).map(Workload::toString).iterator();
+        }
+    }
+
     @Override
     public Integer call() throws InterruptedException {
-        var length = Duration.ofMillis((long) (seconds * MILLIS));
-        var warmUp = Duration.ofMillis((long) (warmUpSeconds * MILLIS));
-        if (count < 0 || length.isNegative() || warmUp.isNegative() || (count == 0 && length.isZero())) {
-            return refuse("--duration, --warm-up and --count must not be negative, and --duration or --count must be"
-                    + " above 0");
+        if (count < 0 || (count == 0 && length.isZero())) {
+            return refuse("--count must not be negative, and --duration or --count must be above 0");
+        }
+        if (json != null && !canAppend(json)) {
+            return refuse("can't write to " + json + " (--json). Choose a writable file in a directory that exists");
         }
         List<Plan> plans;
         try {
@@ -158,12 +180,13 @@ final class BenchCommand implements Callable<Integer> {
         } catch (IllegalArgumentException e) {
             return refuse(Output.reason(e));
         }
-        StandardOutput.interruptWhenClosed();
         String stream = "keptlog-bench-" + UUID.randomUUID();
-        try (ServerClient client = server.connect()) {
+        try (ServerClient client = server.connect();
+                var stop = StopSignal.awaitingCleanup(
+                        () -> System.err.println("The stream " + stream + " may still be on the server."))) {
             client.json("POST", "/streams", Map.of("name", stream));
             try {
-                return measure(client, ServerClient.path("streams", stream), plans, warmUp, length);
+                return stop.interruptible(() -> measure(client, ServerClient.path("streams", stream), plans));
             } finally {
                 if (keep) {
                     System.err.println("Kept the stream " + stream + ".");
@@ -176,11 +199,21 @@ final class BenchCommand implements Callable<Integer> {
         }
     }
 
+    private static boolean canAppend(Path file) {
+        Path directory = file.toAbsolutePath().resolveSibling(".");
+        return Files.exists(file) ? !Files.isDirectory(file) && Files.isWritable(file) : Files.isWritable(directory);
+    }
+
     @Command(description = "Compares two files of results: prints the measurements that are in both, and their ratios.")
     int compare(
             @Parameters(paramLabel = "BEFORE", description = "File written by --json.") Path before,
             @Parameters(paramLabel = "AFTER", description = "File written by --json.") Path after,
             @Mixin OutputOption output) {
+        for (OptionSpec option : spec.commandLine().getParseResult().matchedOptions()) {
+            if (!option.longestName().equals("--output")) {
+                return Output.refuse("Can't compare", option.longestName() + " is only for measuring", NOT_MEASURED);
+            }
+        }
         try {
             List<Measurement> first = BenchReport.read(before);
             List<Measurement> second = BenchReport.read(after);
@@ -188,15 +221,19 @@ final class BenchCommand implements Callable<Integer> {
             if (lines.isEmpty()) {
                 return Output.refuse("Can't compare", "the files have no measurement in common", NOT_MEASURED);
             }
-            output.print(BenchReport.pairs(first, second), BenchReport.HEAD + "\n" + String.join("\n", lines));
+            System.out.println(
+                    format == Format.json || output.isJson()
+                            ? Output.json(BenchReport.pairs(first, second))
+                            : BenchReport.HEAD + "\n" + String.join("\n", lines));
             return MEASURED;
         } catch (IOException e) {
             return Output.refuse("Can't compare", Output.reason(e), NOT_MEASURED);
         }
     }
 
-    private static int refuse(@Nullable String why) {
-        return Output.refuse("Nothing was measured", String.valueOf(why), NOT_MEASURED);
+    private int refuse(@Nullable String why) {
+        return Output.refuse(
+                hasResult ? "The run did not finish" : "Nothing was measured", String.valueOf(why), NOT_MEASURED);
     }
 
     private Workload workload() {
@@ -208,8 +245,8 @@ final class BenchCommand implements Callable<Integer> {
         throw new IllegalArgumentException("--workload must be produce, poll or end-to-end");
     }
 
-    private int measure(ServerClient client, String stream, List<Plan> plans, Duration warmUp, Duration length)
-            throws IOException, InterruptedException {
+    private int measure(ServerClient client, String stream, List<Plan> plans) throws IOException, InterruptedException {
+        StandardOutput.interruptWhenClosed();
         if (warmUp.isPositive()) {
             for (Plan plan : plans) {
                 run(client, stream, plan, "warm-up " + plan.durability(), 0, warmUp);
@@ -222,6 +259,7 @@ final class BenchCommand implements Callable<Integer> {
         for (Plan plan : plans) {
             String label = plan.workload() + " " + plan.durability();
             Measurement measured = run(client, stream, plan, label, count, length);
+            hasResult = true;
             if (format == Format.json) {
                 System.out.println(Output.json(measured));
             } else {

@@ -74,7 +74,8 @@ final class BenchLoad {
         }
         long begin = System.nanoTime();
         var pace = new Pace(begin, plan.rate(), count, length);
-        try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+        ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
+        try {
             List<Future<Void>> readers = new ArrayList<>();
             if (plan.workload() == Workload.END_TO_END) {
                 for (int partition = 0; partition < plan.partitions(); partition++) {
@@ -96,6 +97,9 @@ final class BenchLoad {
             await(connections);
             sending.set(false);
             await(readers);
+        } finally {
+            threads.shutdownNow();
+            threads.close();
         }
         return Measurement.of(plan, tally, System.nanoTime() - begin);
     }

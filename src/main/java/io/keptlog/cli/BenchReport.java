@@ -17,7 +17,7 @@ import tools.jackson.core.JacksonException;
 
 /** Prints results as a table or as lines of JSON, and compares two files of results. */
 final class BenchReport {
-    static final String HEAD = "workload    durability conns  batch   bytes   requests/s   messages/s"
+    static final String HEAD = "workload    durability ack        conns  batch   bytes   requests/s   messages/s"
             + "    p50 µs    p90 µs    p99 µs  p99.9 µs    max µs   failed";
 
     private BenchReport() {}
@@ -26,9 +26,10 @@ final class BenchReport {
         Plan plan = m.plan();
         return String.format(
                 Locale.ROOT,
-                "%-11s %-10s %5d %6d %7d %12.0f %12.0f %9d %9d %9d %9d %9d %8d",
+                "%-11s %-10s %-10s %5d %6d %7d %12.0f %12.0f %9d %9d %9d %9d %9d %8d",
                 plan.workload(),
                 plan.durability(),
+                plan.ack(),
                 plan.connections(),
                 plan.batch(),
                 plan.payloadBytes(),
@@ -89,7 +90,7 @@ final class BenchReport {
                     .ifPresent(then -> pairs.add(new Pair(
                             then,
                             now,
-                            now.requestsPerSecond() / then.requestsPerSecond(),
+                            now.messagesPerSecond() / then.messagesPerSecond(),
                             ratio(now.latency().p50(), then.latency().p50()),
                             ratio(now.latency().p99(), then.latency().p99()))));
         }
@@ -125,15 +126,16 @@ final class BenchReport {
 
         static Measurement of(Plan plan, Tally tally, long nanos) {
             double seconds = nanos / NANOS;
-            double requests = tally.successes() / seconds;
-            int perRequest = plan.workload() == Workload.END_TO_END ? 1 : plan.batch();
+            // End to end, the tally counts each message that was read.
+            long messages = tally.successes() * (plan.workload() == Workload.END_TO_END ? 1 : plan.batch());
+            double perSecond = messages / seconds;
             return new Measurement(
                     plan,
                     seconds,
-                    tally.successes(),
-                    requests,
-                    requests * perRequest,
-                    requests * perRequest * plan.payloadBytes() / MEGABYTE,
+                    messages / plan.batch(),
+                    perSecond / plan.batch(),
+                    perSecond,
+                    perSecond * plan.payloadBytes() / MEGABYTE,
                     new Latency(
                             tally.micros(50),
                             tally.micros(90),

@@ -149,6 +149,10 @@ final class ChildProcess implements AutoCloseable {
 
     @Override
     public void close() {
-        process.destroyForcibly();
+        // Waits, because the caller may delete the files of the process next.
+        process.destroyForcibly()
+                .onExit()
+                .completeOnTimeout(process, STOP_MAX.toMillis(), TimeUnit.MILLISECONDS)
+                .join();
     }
 }

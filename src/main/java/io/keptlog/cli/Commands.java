@@ -3,6 +3,7 @@ package io.keptlog.cli;
 
 import io.keptlog.cli.ServerClient.ServerRefused;
 import io.keptlog.cli.SharedOptions.ServerCommand;
+import io.keptlog.domain.Shutdown;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -76,6 +77,10 @@ public final class Commands {
     public static void main(String... arguments) {
         if (!isServer(arguments)) {
             StandardOutput.install();
+            // A prompt would garble the line that the shell is completing.
+            if (!arguments[0].equals("complete")) {
+                PasswordPrompt.enable();
+            }
             // Most commands log nothing, so they do not load the library.
             System.setProperty("logback.configurationFile", "logback-commands.xml");
             // No option needs these types or Groovy, and picocli would look for all of them.
@@ -160,6 +165,9 @@ public final class Commands {
             }
         });
         return commands.setExecutionExceptionHandler((failure, command, parsed) -> {
+            if (Shutdown.hasBegun()) {
+                return StopSignal.STOPPED;
+            }
             if (StandardOutput.isClosed()
                     || failure instanceof IOException
                     || failure instanceof UncheckedIOException) {

@@ -3,6 +3,8 @@ package io.keptlog.cli;
 
 import io.keptlog.cli.ServerClient.ServerRefused;
 import io.keptlog.cli.SharedOptions.OutputOption;
+import io.keptlog.cli.SharedOptions.Time;
+import io.keptlog.domain.Shutdown;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.tools.Verifier;
 import io.keptlog.storage.tools.Verifier.ProgressListener;
@@ -13,6 +15,7 @@ import java.net.http.HttpRequest.BodyPublishers;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.HashMap;
@@ -58,7 +61,6 @@ final class DrillCommand implements Callable<Integer> {
     private static final int PAYLOAD_MAX_BYTES = 2_000;
     private static final int POLL_COUNT = 1_000;
     private static final int LOSSES_SHOWN_MAX = 20;
-    private static final double MILLIS_PER_SECOND = 1000;
     private static final Pattern PORT = Pattern.compile("Tomcat started on port (\\d+)");
 
     @Option(
@@ -77,10 +79,11 @@ final class DrillCommand implements Callable<Integer> {
 
     @Option(
             names = "--seconds",
-            paramLabel = "SECONDS",
-            defaultValue = "2",
-            description = "How long to write messages before each kill. Default: ${DEFAULT-VALUE}.")
-    private double seconds;
+            paramLabel = "TIME",
+            converter = Time.class,
+            defaultValue = "2s",
+            description = "How long to write messages before each kill, such as 5s or 1m. Default: ${DEFAULT-VALUE}.")
+    private Duration length = Duration.ZERO;
 
     @Option(names = "--keep", description = "Keep the directory with the data and the server's logs.")
     private boolean keep;
@@ -107,8 +110,12 @@ final class DrillCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        if (kills < 1 || !(seconds > 0)) {
+        if (kills < 1 || length.isZero()) {
             return Output.refuse("The drill did not run", "--kills must be at least 1 and --seconds above 0", NOT_RUN);
+        }
+        if (!Files.isDirectory(parent)) {
+            String why = Files.exists(parent) ? " is not a directory" : " does not exist";
+            return Output.refuse("The drill did not run", parent + why + " (--directory)", NOT_RUN);
         }
         Path directory;
         try {
@@ -116,18 +123,26 @@ final class DrillCommand implements Callable<Integer> {
         } catch (IOException e) {
             return Output.refuse(
                     "The drill did not run",
-                    "cannot create a directory in " + parent + " (" + e.getMessage() + ")",
+                    "cannot create a directory in " + parent + " (" + Output.reason(e) + ")",
                     NOT_RUN);
         }
-        boolean remove = false;
+        try (var stop = StopSignal.awaitingCleanup(() -> {
+            ProcessHandle.current().children().forEach(ProcessHandle::destroyForcibly);
+            output.note("Data and logs are in " + directory);
+        })) {
+            return runAndCleanUp(directory, stop);
+        }
+    }
+
+    private int runAndCleanUp(Path directory, StopSignal stop) throws IOException, InterruptedException {
+        boolean kept = false;
         try {
-            boolean kept = run(directory);
-            remove = kept && !keep;
+            kept = stop.interruptible(() -> run(directory));
             return kept ? KEPT : LOST;
         } catch (IOException e) {
             return Output.refuse("The drill failed", String.valueOf(e.getMessage()), NOT_RUN);
         } finally {
-            if (remove) {
+            if (!keep && (kept || (Shutdown.hasBegun() && lossCount == 0))) {
                 FileSystemUtils.deleteRecursively(directory);
             } else {
                 output.note("Data and logs are in " + directory);
@@ -157,7 +172,12 @@ final class DrillCommand implements Callable<Integer> {
             output.note("Restarted: " + acknowledgedCount + " acknowledged messages checked, " + lossCount + " lost");
             cleanStop = server.stop();
         }
-        return report(cleanStop, Verifier.run(FileLayer.system(), directory.resolve("data"), ProgressListener.NONE));
+        Report verified = Verifier.run(FileLayer.system(), directory.resolve("data"), ProgressListener.NONE);
+        if (Shutdown.hasBegun()) {
+            // Ctrl-C also reaches the server and the reads of the check, which would look like a loss.
+            throw new InterruptedException();
+        }
+        return report(cleanStop, verified);
     }
 
     private boolean report(boolean cleanStop, Report verified) {
@@ -196,10 +216,13 @@ final class DrillCommand implements Callable<Integer> {
                 writers.execute(() -> write(client, round, writer, stopped));
             }
             writers.shutdown();
-            // The writers run until the server is killed, unless it fails earlier.
-            boolean unused = writers.awaitTermination((long) (seconds * MILLIS_PER_SECOND), TimeUnit.MILLISECONDS);
-            server.kill();
-            stopped.set(true);
+            try {
+                // The writers run until the server is killed, unless it fails earlier.
+                boolean unused = writers.awaitTermination(length.toNanos(), TimeUnit.NANOSECONDS);
+            } finally {
+                server.kill();
+                stopped.set(true);
+            }
         }
     }
 
@@ -273,7 +296,7 @@ final class DrillCommand implements Callable<Integer> {
 
     /** Starts a server on a free port. The first start creates the user {@link #USERNAME}. */
     private ChildProcess server(Path directory, int round) throws IOException {
-        ChildProcess server = new ChildProcess(
+        return new ChildProcess(
                 "the server",
                 directory.resolve("server-" + round + ".log"),
                 List.of("-Xmx256m", "-XX:TieredStopAtLevel=1"),
@@ -291,9 +314,6 @@ final class DrillCommand implements Callable<Integer> {
                     environment.put("KEPTLOG_ROOT_USERNAME", USERNAME);
                     environment.put("KEPTLOG_ROOT_PASSWORD", password);
                 });
-        // Ctrl-C must not leave a server behind.
-        Runtime.getRuntime().addShutdownHook(new Thread(server::close));
-        return server;
     }
 
     private ServerClient client(ChildProcess server) throws IOException, InterruptedException {

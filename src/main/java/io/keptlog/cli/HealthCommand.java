@@ -25,6 +25,7 @@ import picocli.CommandLine.Option;
         name = "health",
         description = {
             "Checks whether a server is alive. Needs no credentials.",
+            "Accepts any certificate from a server on a loopback address, because a certificate rarely names that address. Checks the certificates of all other servers.",
             "If SERVER_PORT or SERVER_SSL_BUNDLE is set, as in the container, the default is that server on this machine."
         },
         footer = "Exit code: 0 the server is alive, 1 it is not, 2 the arguments are invalid.")

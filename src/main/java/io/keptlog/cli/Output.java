@@ -139,6 +139,9 @@ final class Output {
     /** A progress bar on standard error when that is a terminal, and nothing otherwise. For one thread. */
     static final class Progress implements ProgressListener, AutoCloseable {
         private static final long MIB = 1 << 20;
+        /** Without a width the bar asks JLine, which then lets Ctrl-C kill the JVM without its shutdown hooks. */
+        private static final int COLUMNS = 78;
+
         private static final Path STANDARD_ERROR = Path.of("/proc/self/fd/2");
 
         private final String task;
@@ -175,7 +178,7 @@ final class Output {
                         .setInitialMax(Math.max(-1, totalBytes))
                         .setUnit(" MiB", MIB)
                         .setStyle(ProgressBarStyle.ASCII)
-                        .setConsumer(new ConsoleProgressBarConsumer(System.err))
+                        .setConsumer(new ConsoleProgressBarConsumer(System.err, COLUMNS))
                         .build();
             }
         }

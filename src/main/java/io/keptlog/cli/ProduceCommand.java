@@ -5,8 +5,10 @@ import io.keptlog.cli.Output.Progress;
 import io.keptlog.cli.ServerClient.Answer;
 import io.keptlog.cli.ServerClient.Backoff;
 import io.keptlog.cli.ServerClient.ServerRefused;
+import io.keptlog.cli.SharedOptions.Acks;
 import io.keptlog.cli.SharedOptions.OutputOption;
 import io.keptlog.cli.SharedOptions.ServerCommand;
+import io.keptlog.cli.SharedOptions.Time;
 import io.keptlog.cli.SharedOptions.TopicName;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.Offsets;
@@ -41,7 +43,7 @@ import tools.jackson.databind.JsonNode;
         name = "produce",
         description =
                 "Sends each line of standard input or of files as one message, byte for byte. Retries unacknowledged"
-                        + " requests without creating duplicates, then prints a summary.",
+                        + " requests without creating duplicates, then prints a summary, also after Ctrl-C.",
         footer = ServerCommand.EXIT_CODES)
 final class ProduceCommand extends ServerCommand {
     private static final String PRINTABLE = "[\\x21-\\x7e]([\\x20-\\x7e]*[\\x21-\\x7e])?";
@@ -80,6 +82,7 @@ final class ProduceCommand extends ServerCommand {
     @Option(
             names = "--ack",
             paramLabel = "MODE",
+            completionCandidates = Acks.class,
             defaultValue = "replicated",
             description = "replicated: wait until the messages are as durable as the topic requires. none: do not wait."
                     + " Default: ${DEFAULT-VALUE}.")
@@ -90,17 +93,21 @@ final class ProduceCommand extends ServerCommand {
 
     @Option(
             names = "--retry-for",
-            paramLabel = "SECONDS",
-            defaultValue = "30",
+            paramLabel = "TIME",
+            converter = Time.class,
+            defaultValue = "30s",
             description = "How long to retry a request while the server is busy or not reachable. Default:"
                     + " ${DEFAULT-VALUE}.")
-    private long retrySeconds;
+    private Duration retryFor = Duration.ZERO;
 
     @Mixin
     private final OutputOption output = new OutputOption();
 
     private long baseOffset = -1;
     private JsonNode last = Answer.NOTHING;
+    private long confirmed;
+    private boolean summarized;
+    private volatile boolean sending;
 
     @Override
     protected void run(ServerClient client) throws IOException, InterruptedException {
@@ -129,7 +136,21 @@ final class ProduceCommand extends ServerCommand {
                 client,
                 topic.path() + "/messages?ack=" + ServerClient.encoded(ack),
                 headers(client),
-                Duration.ofSeconds(retrySeconds).toNanos());
+                retryFor.toNanos());
+        StopSignal stop = StopSignal.running(() -> {
+            if (Progress.isTerminal()) {
+                // Ends the line of the progress bar.
+                System.err.println();
+            }
+            printSummary();
+        });
+        try (stop) {
+            sendWithProgress(producer);
+            printSummary();
+        }
+    }
+
+    private void sendWithProgress(Producer producer) throws IOException, InterruptedException {
         try (var bar = new Progress("produce")) {
             bar.begins(totalBytes());
             sendAll(producer, bar);
@@ -141,7 +162,17 @@ final class ProduceCommand extends ServerCommand {
             }
             throw e;
         }
-        System.out.println(output.isJson() ? asJson(producer.sent()) : summary(producer.sent()));
+    }
+
+    /** Prints it once, although Ctrl-C in a pipeline also ends the input. */
+    private synchronized void printSummary() {
+        if (!summarized) {
+            summarized = true;
+            if (sending) {
+                System.err.println("Stopped during a request. Its messages may be stored, but are not counted.");
+            }
+            System.out.println(output.isJson() ? asJson(confirmed) : summary(confirmed));
+        }
     }
 
     private static Misuse nothingSent(String why) {
@@ -167,7 +198,7 @@ final class ProduceCommand extends ServerCommand {
 
     private Map<String, String> anyPartition(ServerClient client) throws IOException, InterruptedException {
         try {
-            int count = retried(Duration.ofSeconds(retrySeconds).toNanos(), () -> topic.partitionCount(client));
+            int count = retried(retryFor.toNanos(), () -> topic.partitionCount(client));
             if (count == 0) {
                 throw new Impossible("Topic " + topic + " has no partitions. " + TopicCommand.NO_PARTITIONS);
             }
@@ -296,7 +327,7 @@ final class ProduceCommand extends ServerCommand {
                 }
                 backoff.pause(e.retryAfterMillis());
             } catch (IOException e) {
-                if (System.nanoTime() - end > 0) {
+                if (ServerClient.isTlsMismatch(e) || System.nanoTime() - end > 0) {
                     throw e;
                 }
                 if (first) {
@@ -322,9 +353,15 @@ final class ProduceCommand extends ServerCommand {
     }
 
     private void send(Producer producer, byte[] body, long messages) throws IOException, InterruptedException {
-        last = producer.send(body, messages);
-        if (baseOffset < 0) {
-            baseOffset = last.path("base_offset").asLong(-1);
+        sending = true;
+        JsonNode confirmation = producer.send(body, messages);
+        synchronized (this) {
+            sending = false;
+            confirmed = producer.sent();
+            last = confirmation;
+            if (baseOffset < 0) {
+                baseOffset = last.path("base_offset").asLong(-1);
+            }
         }
     }
 

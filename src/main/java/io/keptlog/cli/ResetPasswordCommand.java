@@ -25,7 +25,9 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.time.InstantSource;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -55,7 +57,8 @@ final class ResetPasswordCommand implements Callable<Integer> {
 
     @Option(
             names = "--password-stdin",
-            description = "Read the new password from the first line of standard input instead of generating one.")
+            description = "Read the new password from the first line of standard input instead of generating one."
+                    + " On a terminal, ask for it without showing it.")
     private boolean fromInput;
 
     @Mixin
@@ -66,30 +69,34 @@ final class ResetPasswordCommand implements Callable<Integer> {
         if (metadataUri == null && !Files.exists(data.directory.resolve("format"))) {
             return refused(data.directory + " is not a data directory. Set it with --data-dir.");
         }
-        String password = fromInput ? firstLine() : RootUser.randomPassword();
-        if (password == null) {
-            return refused("Standard input is empty.");
-        }
+        String password;
+        String name;
         try {
-            reset(password);
+            password = fromInput ? firstLine() : RootUser.randomPassword();
+            if (password == null) {
+                return refused("Standard input is empty.");
+            }
+            name = reset(password);
         } catch (KeptlogException e) {
             return refused(e.reason());
         } catch (DataDirectoryException | IOException e) {
             return refused(String.valueOf(e.getMessage()));
         }
         output.print(
-                fromInput ? Map.of("updated", user) : Map.of("updated", user, "password", password),
+                fromInput ? Map.of("updated", name) : Map.of("updated", name, "password", password),
                 fromInput
-                        ? "The password of " + user + " was changed."
-                        : "The new password of " + user + " is " + password);
+                        ? "The password of " + name + " was changed."
+                        : "The new password of " + name + " is " + password);
         return DONE;
     }
 
-    private void reset(String password) throws IOException {
+    /** Returns the name of the user. */
+    private String reset(String password) throws IOException {
         InstantSource clock = InstantSource.system();
         if (metadataUri != null) {
-            BookKeeperStore.withCatalog(metadataUri, clock, catalog -> reset(password, catalog, clock));
-            return;
+            var name = new AtomicReference<String>();
+            BookKeeperStore.withCatalog(metadataUri, clock, catalog -> name.set(reset(password, catalog, clock)));
+            return Objects.requireNonNull(name.get());
         }
         data.requireOwner();
         var environment = new JournalEnvironment(
@@ -97,22 +104,25 @@ final class ResetPasswordCommand implements Callable<Integer> {
         try (DataDirectory held = DataDirectory.open(FileLayer.system(), data.directory, clock);
                 FileRecoveryReports reports = FileRecoveryReports.open(held, environment);
                 FileCatalog catalog = FileCatalog.open(held, reports, environment)) {
-            reset(password, catalog, clock);
+            return reset(password, catalog, clock);
         }
     }
 
-    private void reset(String password, Catalog catalog, InstantSource clock) {
+    private String reset(String password, Catalog catalog, InstantSource clock) {
         var users = new UserService(catalog, new Pbkdf2Passwords(), clock);
         UserEntry named = users.findByName(user);
         UserEntry found = named == null ? users.require(Identifier.parse(user, "user")) : named;
-        users.resetPassword(found.id(), password);
+        return users.resetPassword(found.id(), password).username();
     }
 
     private static int refused(String why) {
         return Output.refuse("The password was not changed", why, REFUSED);
     }
 
-    private static @Nullable String firstLine() throws IOException {
+    private @Nullable String firstLine() throws IOException {
+        if (PasswordPrompt.isInputATerminal()) {
+            return PasswordPrompt.askNew(user).orElse(null);
+        }
         return new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8)).readLine();
     }
 }

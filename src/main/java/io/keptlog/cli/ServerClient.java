@@ -22,6 +22,7 @@ import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.CertPathBuilderException;
 import java.security.cert.Certificate;
+import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.time.Duration;
 import java.util.Arrays;
@@ -207,10 +208,25 @@ final class ServerClient implements AutoCloseable {
             }
         }
         String reason = e.getMessage() == null ? e.getClass().getSimpleName() : e.getMessage();
-        return e instanceof SSLException
-                        && (reason.contains("plaintext") || reason.contains("unrecognized SSL message"))
+        return isPlaintext(e)
                 ? notConnected + "the server uses http, not https."
                 : "No reply from " + base + ": " + reason;
+    }
+
+    private static boolean isPlaintext(Throwable failure) {
+        String reason = String.valueOf(failure.getMessage());
+        return failure instanceof SSLException
+                && (reason.contains("plaintext") || reason.contains("unrecognized SSL message"));
+    }
+
+    /** Whether the certificate was rejected or the server has no TLS. A retry does not help then. */
+    static boolean isTlsMismatch(IOException failure) {
+        for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+            if (cause instanceof CertificateException || isPlaintext(cause)) {
+                return true;
+            }
+        }
+        return false;
     }
 
     @Override

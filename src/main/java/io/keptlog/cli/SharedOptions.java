@@ -4,13 +4,13 @@ package io.keptlog.cli;
 import io.keptlog.cli.Output.Table;
 import io.keptlog.cli.Profiles.Profile;
 import io.keptlog.cli.SharedOptions.ServerOptions;
-import java.io.Console;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -20,11 +20,15 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.TypeConversionException;
 import tools.jackson.databind.JsonNode;
 
 /** Options and parameters that several commands share; a command takes them as a mixin. */
@@ -241,10 +245,7 @@ final class SharedOptions {
             if (given.isPresent()) {
                 return given.get();
             }
-            return Optional.ofNullable(System.console())
-                    .filter(Console::isTerminal)
-                    .map(console -> console.readPassword("Password of %s at %s: ", name, server))
-                    .map(String::new)
+            return PasswordPrompt.ask("Password of " + name + " at " + server + ": ")
                     .orElseThrow(() -> new IOException("No password or token. Set KEPTLOG_CLIENT_PASSWORD or"
                             + " KEPTLOG_CLIENT_TOKEN, or use --password-file or --token-file."));
         }
@@ -366,11 +367,41 @@ final class SharedOptions {
         }
     }
 
+    /** The values of --ack, for completion. */
+    static final class Acks implements Iterable<String> {
+        @Override
+        public Iterator<String> iterator() {
+            return List.of("replicated", "none").iterator();
+        }
+    }
+
     /** The durability levels, for completion. */
     static final class Levels implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {
             return List.of("replicated", "persisted").iterator();
+        }
+    }
+
+    /** Reads a length of time such as 500ms, 5s or 2m. A number without a unit means seconds. */
+    static final class Time implements ITypeConverter<Duration> {
+        private static final Pattern FORM = Pattern.compile("([0-9]*\\.?[0-9]+) ?(ms|s|m|h|d|)");
+
+        @Override
+        public Duration convert(String text) {
+            Matcher time = FORM.matcher(text);
+            if (!time.matches()) {
+                throw new TypeConversionException("'" + text + "' is not a time such as 500ms, 5s, 2m or 1h");
+            }
+            Duration unit =
+                    switch (time.group(2)) {
+                        case "ms" -> Duration.ofMillis(1);
+                        case "m" -> Duration.ofMinutes(1);
+                        case "h" -> Duration.ofHours(1);
+                        case "d" -> Duration.ofDays(1);
+                        default -> Duration.ofSeconds(1);
+                    };
+            return Duration.ofNanos(Math.round(Double.parseDouble(time.group(1)) * (double) unit.toNanos()));
         }
     }
 

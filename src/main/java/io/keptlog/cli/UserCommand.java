@@ -46,9 +46,9 @@ final class UserCommand {
             @Parameters(paramLabel = "USER", description = "Name of the new user.") String user,
             @Option(
                             names = "--new-password-file",
-                            required = true,
                             paramLabel = "FILE",
-                            description = "File with the new user's password in its first line.")
+                            description = "File with the new user's password in its first line. Default: a prompt.")
+                    @Nullable
                     Path password,
             @Option(names = "--permissions", paramLabel = "FILE", description = PERMISSIONS + " Default: none.")
                     @Nullable
@@ -57,8 +57,14 @@ final class UserCommand {
         SharedOptions.requireName(user);
         Map<String, Object> body = new HashMap<>();
         body.put("username", user);
-        body.put("password", ServerOptions.firstLine(password));
         JsonNode granted = permissions == null ? null : json(permissions);
+        body.put(
+                "password",
+                password != null
+                        ? ServerOptions.firstLine(password)
+                        : PasswordPrompt.askNew(user)
+                                .orElseThrow(() -> new ServerCommand.Misuse(
+                                        "No password for the new user. Use --new-password-file.")));
         try (ServerClient client = server.connect()) {
             if (granted != null) {
                 body.put("permissions", withIds(client, granted));

@@ -17,6 +17,7 @@ import org.springframework.boot.context.properties.bind.BindException;
 import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyNameException;
 import org.springframework.boot.tomcat.ConnectorStartFailedException;
 import org.springframework.boot.web.server.PortInUseException;
+import org.springframework.core.NestedExceptionUtils;
 
 /**
  * Describes in one line why the server did not start when the operator can fix it: a setting, the port, the data directory. Any other
@@ -49,6 +50,11 @@ public final class StartFailure {
     }
 
     private static Optional<String> line(Throwable cause) {
+        if (String.valueOf(cause.getMessage()).startsWith("Unable to register SSL bundle")) {
+            return Optional.of(cause.getMessage() + ": "
+                    + NestedExceptionUtils.getMostSpecificCause(cause).getMessage()
+                    + ". Check its certificate and private-key.");
+        }
         return switch (cause) {
             case KeptlogException e -> Optional.of(e.reason());
             case DataDirectoryException e -> Optional.ofNullable(e.getMessage());

@@ -5,15 +5,21 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import java.lang.reflect.RecordComponent;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import org.apache.commons.text.similarity.LevenshteinDistance;
+import org.springframework.boot.autoconfigure.ssl.PemSslBundleProperties;
 import org.springframework.boot.context.event.ApplicationEnvironmentPreparedEvent;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.ApplicationListener;
 import org.springframework.core.Ordered;
 import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.EnumerablePropertySource;
+import org.springframework.core.env.MapPropertySource;
 import org.springframework.core.env.PropertySource;
 import org.springframework.core.env.StandardEnvironment;
 
@@ -33,6 +39,8 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
             "KEPTLOG_CLIENT_PASSWORD",
             "KEPTLOG_CLIENT_TOKEN",
             "KEPTLOG_CLIENT_CA_FILE",
+            "KEPTLOG_CLIENT_PROFILE",
+            "KEPTLOG_CLIENT_PROMPT",
             "KEPTLOG_JAR");
 
     private final Set<String> known = new TreeSet<>();
@@ -60,6 +68,21 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
     @Override
     public void onApplicationEvent(ApplicationEnvironmentPreparedEvent event) {
         check(event.getEnvironment());
+        verifyTlsKeys(event.getEnvironment());
+    }
+
+    /** Makes Spring check by default that each key belongs to its certificate. Otherwise the server starts and every handshake fails. */
+    private static void verifyTlsKeys(ConfigurableEnvironment environment) {
+        String bundles = "spring.ssl.bundle.pem";
+        Map<String, Object> defaults = new HashMap<>();
+        Binder.get(environment)
+                .bind(bundles, Bindable.mapOf(String.class, PemSslBundleProperties.class))
+                .ifBound(all -> all.forEach((name, bundle) -> {
+                    if (bundle.getKeystore().getPrivateKey() != null) {
+                        defaults.put(bundles + "." + name + ".keystore.verify-keys", true);
+                    }
+                }));
+        environment.getPropertySources().addLast(new MapPropertySource("verifyTlsKeys", defaults));
     }
 
     void check(ConfigurableEnvironment environment) {

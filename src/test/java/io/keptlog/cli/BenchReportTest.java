@@ -48,6 +48,19 @@ class BenchReportTest {
     }
 
     @Test
+    void endToEndCountsRequestsAndMessagesSeparately() {
+        var tally = new Tally();
+        for (int message = 0; message < 200; message++) {
+            tally.success(1_000);
+        }
+        var plan = new Plan(Workload.END_TO_END, "persisted", "none", 1, 10, 100, 1, 20);
+        Measurement measured = Measurement.of(plan, tally, 1_000_000_000L);
+        assertThat(measured.requestsPerSecond()).isEqualTo(20);
+        assertThat(measured.messagesPerSecond()).isEqualTo(200);
+        assertThat(BenchReport.row(measured)).contains(" none ").hasSameSizeAs(BenchReport.HEAD);
+    }
+
+    @Test
     void aLineOfJsonIsReadBackAndComparedWithTheSameLoadOnly() throws IOException {
         Path before = directory.resolve("before");
         Path after = directory.resolve("after");

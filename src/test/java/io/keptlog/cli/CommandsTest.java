@@ -14,6 +14,7 @@ import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -89,6 +90,46 @@ class CommandsTest {
                 .toString();
         assertThat(told("user", "create", "ada", "--new-password-file", file, "--permissions", file))
                 .contains("'read_topic'", "read_topics");
+    }
+
+    @Test
+    void pathsAreCheckedBeforeTheWorkBegins(@TempDir Path directory) {
+        String absent = directory.resolve("absent").toString();
+        assertThat(told("bench", "--duration", "5s", "--json", absent + "/x")).contains("can't write to " + absent);
+        assertThat(told("drill", "--seconds", "5s", "--directory", absent)).contains(absent + " does not exist");
+    }
+
+    @Test
+    void aTimeHasAUnitOrIsInSeconds() {
+        assertThat(Stream.of("90", "90s", "1.5m", "90000ms").map(new SharedOptions.Time()::convert))
+                .containsOnly(Duration.ofSeconds(90));
+        assertThat(told("produce", "s", "t", "--retry-for", "soon")).contains("'soon' is not a time such as");
+    }
+
+    @Test
+    void noOptionBeforeASubcommandIsIgnored(@TempDir Path directory) throws IOException {
+        var plan = new BenchLoad.Plan(BenchLoad.Workload.POLL, "persisted", "none", 1, 1, 1, 1, 0);
+        String result = Output.json(BenchReport.Measurement.of(plan, new BenchLoad.Tally(), 1));
+        String file = Files.writeString(directory.resolve("result"), result).toString();
+        PrintStream before = System.out;
+        var caught = new ByteArrayOutputStream();
+        System.setOut(new PrintStream(caught, true, StandardCharsets.UTF_8));
+        try {
+            assertThat(Commands.run("bench", "-o", "json", "compare", file, file))
+                    .hasValue(0);
+        } finally {
+            System.setOut(before);
+        }
+        assertThat(caught.toString(StandardCharsets.UTF_8)).startsWith("[{");
+        assertThat(told("bench", "--keep", "compare", file, file)).contains("--keep is only for measuring");
+        assertThat(withSubcommands(Commands.commands())
+                        .map(CommandLine::getCommandSpec)
+                        .filter(command -> !command.subcommands().isEmpty())
+                        .filter(command ->
+                                command.options().stream().anyMatch(one -> !one.usageHelp() && !one.versionHelp()))
+                        .map(CommandSpec::name))
+                .as("commands with both options and subcommands")
+                .containsOnly("bench");
     }
 
     /** What a call that is wrong says on standard error. */

@@ -46,6 +46,8 @@ class CompletionCommandTest {
         assertThat(completed("topic", "list", "-o", "")).containsExactly("text", "json");
         assertThat(completed("topic", "list", "--output=j")).containsExactly("--output=json");
         assertThat(completed("topic", "create", "--durability", "p")).containsExactly("persisted");
+        assertThat(completed("bench", "--workload", "")).containsExactly("produce", "poll", "end-to-end");
+        assertThat(completed("bench", "--ack", "n")).containsExactly("none");
         assertThat(completed("topic", "l")).as("aliases").containsExactly("list");
         assertThat(completed("offset", "")).containsExactlyInAnyOrder("show", "set", "delete");
         assertThat(completed("offset", "set", "--con")).containsExactly("--consumer");

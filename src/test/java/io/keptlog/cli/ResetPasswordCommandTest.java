@@ -82,7 +82,8 @@ class ResetPasswordCommandTest {
     @Test
     void aRandomPasswordIsPrintedOnceAndWorks() {
         aStoreWithAUser();
-        Run run = run("", "iggy", "-o", "json");
+        Run run = run("", "0", "-o", "json");
+        assertThat(run.output()).contains("\"updated\":\"iggy\"");
         assertThat(run.exitCode()).as(run.output()).isEqualTo(ResetPasswordCommand.DONE);
         String password = Output.JSON.readTree(run.output()).path("password").asString();
         assertThat(isPassword(password)).isTrue();

@@ -3,13 +3,15 @@ package io.keptlog.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -28,8 +30,34 @@ class BenchCommandIT {
         return Shell.tryRun("bash", "-c", login + java + " bench " + arguments);
     }
 
+    private static void stopWhileMeasuring(ServerProcess server) throws Exception {
+        var command = new ProcessBuilder(
+                ServerProcess.java(),
+                "-XX:TieredStopAtLevel=1",
+                "-jar",
+                ServerProcess.jar().toString(),
+                "bench",
+                "--rate=10",
+                "--duration=5m");
+        command.environment().putAll(ServerProcess.ROOT);
+        command.environment().put("KEPTLOG_CLIENT_URL", "http://127.0.0.1:" + server.port());
+        Process bench = command.redirectErrorStream(true)
+                .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                .start();
+        try {
+            Await.until(
+                    "its stream exists",
+                    Duration.ofMinutes(1),
+                    () -> !server.client().get("/streams").expect(200).json().isEmpty());
+            bench.destroy();
+            assertThat(bench.waitFor(30, TimeUnit.SECONDS)).isTrue();
+        } finally {
+            bench.destroyForcibly();
+        }
+    }
+
     @Test
-    void everyWorkloadIsMeasuredAtBothLevelsAndNothingIsLeftBehind() throws IOException {
+    void everyWorkloadIsMeasuredAtBothLevelsAndNothingIsLeftBehind() throws Exception {
         Path results = directory.resolve("results.json");
         try (ServerProcess server = ServerProcess.start(directory.resolve("data"))) {
             String common = "--url http://127.0.0.1:" + server.port()
@@ -40,6 +68,7 @@ class BenchCommandIT {
                 assertThat(Files.readString(results)).contains(outcome.output());
                 assertThat(outcome.exitCode()).as(outcome.output()).isZero();
             }
+            stopWhileMeasuring(server);
             assertThat(server.client().get("/streams").expect(200).json()).isEmpty();
         }
         List<JsonNode> lines = Files.readAllLines(results).stream()
@@ -57,8 +86,8 @@ class BenchCommandIT {
                         "end-to-end persisted");
         assertThat(lines.get(0).path("requests").asInt()).isEqualTo(50);
         assertThat(lines.get(4).path("requests").asInt())
-                .as("each of 50 × 2 messages was read")
-                .isEqualTo(100);
+                .as("the messages of all 50 requests were read")
+                .isEqualTo(50);
         assertThat(lines).allSatisfy(line -> {
             assertThat(line.path("failures")).isEmpty();
             assertThat(line.at("/latency/p50").asLong()).isPositive();

@@ -50,6 +50,8 @@ class ExamplesIT {
             Shell.Outcome pasted = PastedCommands.run(document, directory, server);
             assertThat(pasted.exitCode()).as(pasted.output()).isZero();
             PastedCommands.requireShown(document, pasted.output());
+            assertThat(eachService(1, port, "order", "").values())
+                    .allSatisfy(output -> assertThat(output).contains("refused: ", "must not be empty"));
             eachService(port, "order", "before the kill");
             server.kill();
         }
@@ -76,20 +78,25 @@ class ExamplesIT {
         }
     }
 
-    /** Runs all services at the same time, each in its own directory. Returns what they have printed. */
     private Map<String, String> eachService(int port, String... arguments) {
+        return eachService(0, port, arguments);
+    }
+
+    /** Runs all services at the same time, each in its own directory. Returns what they have printed. */
+    private Map<String, String> eachService(int exitCode, int port, String... arguments) {
         var outputs = new ConcurrentHashMap<String, String>();
         CompletableFuture.allOf(SERVICES.entrySet().stream()
                         .map(service -> CompletableFuture.runAsync(
                                 () -> outputs.put(
-                                        service.getKey(), run(service.getKey(), service.getValue(), port, arguments)),
+                                        service.getKey(),
+                                        run(service.getKey(), service.getValue(), exitCode, port, arguments)),
                                 task -> Thread.ofVirtual().start(task)))
                         .toArray(CompletableFuture[]::new))
                 .join();
         return outputs;
     }
 
-    private String run(String name, List<String> program, int port, String... arguments) {
+    private String run(String name, List<String> program, int exitCode, int port, String... arguments) {
         try {
             var process = new ProcessBuilder();
             process.command(
@@ -99,7 +106,7 @@ class ExamplesIT {
             process.environment().putAll(ServerProcess.ROOT);
             process.environment().put("KEPTLOG_CLIENT_URL", "http://127.0.0.1:" + port);
             Shell.Outcome outcome = Shell.tryRun(process);
-            assertThat(outcome.exitCode()).as(outcome.output()).isZero();
+            assertThat(outcome.exitCode()).as(outcome.output()).isEqualTo(exitCode);
             return outcome.output();
         } catch (IOException e) {
             throw new UncheckedIOException(e);

@@ -70,6 +70,9 @@ class TlsIT {
             Shell.Outcome stranger = keptlog(port, "stream list");
             assertThat(stranger.exitCode()).as(stranger.output()).isEqualTo(2);
             assertThat(stranger.output()).contains("Can't connect to", "--ca-file");
+            assertThat(keptlog(port, "produce secure t README.md").output())
+                    .contains("--ca-file")
+                    .doesNotContain("Retrying");
             assertThat(keptlog(port, "stream list --url http://127.0.0.1:" + port)
                             .output())
                     .contains("it uses https, not http");
@@ -79,6 +82,13 @@ class TlsIT {
                     .as("no answer without TLS")
                     .isNotEqualTo(200);
             assertThat(server.terminate(Duration.ofSeconds(60))).isIn(0, 143);
+        }
+        Shell.run("openssl", "genrsa", "-out", directory + "/tls.key", "2048");
+        try (ServerProcess server = ServerProcess.launch(directory.resolve("data"), arguments.toArray(String[]::new))) {
+            assertThat(server.awaitExit(Duration.ofMinutes(3))).isEqualTo(1);
+            assertThat(server.log())
+                    .contains("matches none of the certificates")
+                    .doesNotContain("\tat ");
         }
         try (Stream<Path> files = Files.list(accessLog)) {
             assertThat(Files.readAllLines(files.findFirst().orElseThrow()))

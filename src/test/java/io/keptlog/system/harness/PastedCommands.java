@@ -99,6 +99,7 @@ public final class PastedCommands {
         Path file = Files.writeString(where.resolve("pasted.sh"), script.replace(PORT, "127.0.0.1:" + port));
         ProcessBuilder bash = new ProcessBuilder("bash", file.toString()).directory(where.toFile());
         bash.environment().keySet().removeIf(n -> n.startsWith("KEPTLOG_") || n.startsWith("IGGY_"));
+        bash.environment().put("KEPTLOG_CLIENT_PROMPT", "never");
         bash.environment().putAll(environment);
         bash.environment().put("XDG_CONFIG_HOME", where.resolve("config").toString());
         return Shell.tryRun(bash);
