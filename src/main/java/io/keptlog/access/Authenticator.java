@@ -43,6 +43,19 @@ public final class Authenticator {
         return caller;
     }
 
+    /**
+     * As {@link #authenticate}, but by the newest users and tokens of the cluster. A broker that was frozen or cut off may not have heard of a
+     * revocation, and a change would let its caller in for good.
+     *
+     * @throws KeptlogException also QUORUM_UNAVAILABLE
+     */
+    public Caller authenticateForChange(@Nullable String header, String address) {
+        // Strangers must not cause requests to the metadata store.
+        var unused = authenticate(header, address);
+        users.catchUp();
+        return authenticate(header, address);
+    }
+
     private void requireCompleteCatalog() {
         if (users.mayBeOutdated()) {
             throw new KeptlogException(

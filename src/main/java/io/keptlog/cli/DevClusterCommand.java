@@ -33,6 +33,7 @@ import picocli.CommandLine.Option;
 final class DevClusterCommand implements Callable<Integer> {
     private static final Pattern READY = Pattern.compile("(?m)^ready (.*)$");
     private static final String LOCAL = "127.0.0.1";
+    private static final String LEDGERS = "/ledgers";
 
     @Option(names = "--bookies", description = "Number of bookies. Default: 4.")
     private int bookies = 4;
@@ -226,13 +227,15 @@ final class DevClusterCommand implements Callable<Integer> {
         @Override
         public Integer call() throws Exception {
             var server = new LocalZooKeeper(directory, host, port);
-            LocalBookie.format(uri(host, server.port()));
+            if (!server.has(LEDGERS)) {
+                LocalBookie.format(uri(host, server.port()));
+            }
             return serve(server, host + ":" + server.port());
         }
     }
 
     static String uri(String zooKeeperHost, int zooKeeperPort) {
-        return "zk+hierarchical://" + zooKeeperHost + ":" + zooKeeperPort + "/ledgers";
+        return "zk+hierarchical://" + zooKeeperHost + ":" + zooKeeperPort + LEDGERS;
     }
 
     @Command(name = "dev-bookie", hidden = true, description = "A bookie for dev-cluster.")

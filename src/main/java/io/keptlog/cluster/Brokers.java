@@ -155,6 +155,11 @@ final class Brokers {
         refresh();
     }
 
+    /** Whether the metadata store has not confirmed the session for as long as a session lasts. */
+    boolean isCutOff() {
+        return !proven || System.nanoTime() - provenNanos > 2 * leaseNanos;
+    }
+
     boolean isPaused() {
         return paused;
     }

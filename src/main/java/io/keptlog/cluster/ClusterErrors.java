@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
+import org.apache.zookeeper.KeeperException;
 
 /** The errors that most operations of a cluster can end with. All of them are worth a retry after a second. */
 final class ClusterErrors {
@@ -33,9 +34,14 @@ final class ClusterErrors {
      * @param failure from {@link Deadline#get}
      */
     static KeptlogException unavailable(String what, Exception failure) {
-        String why = failure.getCause() == null
-                ? "no answer in time"
-                : failure.getCause().getMessage();
+        Throwable cause = failure.getCause();
+        String why = cause == null ? "no answer in time" : cause.getMessage();
+        if (cause != null && cause.getCause() instanceof KeeperException zooKeeper) {
+            why = switch (zooKeeper.code()) {
+                case CONNECTIONLOSS -> "no connection to ZooKeeper";
+                case SESSIONEXPIRED -> "the session with ZooKeeper has ended";
+                default -> why;};
+        }
         return new KeptlogException(
                 ErrorCode.QUORUM_UNAVAILABLE, what + ": " + why + ".", null, RETRY_SECONDS, Map.of(), failure);
     }

@@ -126,6 +126,9 @@ final class ClusterLogs implements PartitionLogs {
     @Override
     public List<Fault> faults() {
         var faults = new ArrayList<Fault>();
+        if (ownership.isCutOff()) {
+            faults.add(new Fault("metadata store", "This broker has no session with ZooKeeper.", true));
+        }
         for (OwnedPartition owned : ownership.open()) {
             if (owned.log().status().state() == LogStatus.State.READ_ONLY) {
                 faults.add(new Fault(

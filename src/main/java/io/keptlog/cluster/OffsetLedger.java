@@ -104,8 +104,21 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
         this.newest = firstNumber;
         this.pointer = Pointer.read(metadata, path);
         if (pointer != null) {
-            recover(pointer.ledgerId(), lost, Deadline.inMillis(OPEN_WAIT_MILLIS));
+            takeOver(pointer, recover(pointer.ledgerId(), lost, Deadline.inMillis(OPEN_WAIT_MILLIS)));
+        }
+    }
+
+    /** With too few bookies for a new ledger, the offsets can still be read. A new version of the name then stops the former owner from starting one. */
+    private void takeOver(Pointer former, boolean recovered) {
+        try {
             startLedger();
+        } catch (KeptlogException e) {
+            if (!recovered || e.code() != ErrorCode.QUORUM_UNAVAILABLE) {
+                throw e;
+            }
+            byte[] same = Long.toString(former.ledgerId()).getBytes(StandardCharsets.UTF_8);
+            long version = metadata.replace(path, same, former.version()).orElseThrow(ClusterErrors::notPrimary);
+            pointer = new Pointer(former.ledgerId(), version);
         }
     }
 
@@ -113,7 +126,8 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
         return ClusterMetadata.ROOT + "/offsets/" + partition;
     }
 
-    private void recover(long ledgerId, LongConsumer lost, Deadline deadline) {
+    /** Returns false if the offsets are lost. */
+    private boolean recover(long ledgerId, LongConsumer lost, Deadline deadline) {
         try {
             ReadHandle handle = deadline.get(client.openLedger(ledgerId, true));
             long last = handle.getLastAddConfirmed();
@@ -131,6 +145,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
                 }
             }
             var ignored = handle.closeAsync();
+            return last >= 0;
         } catch (ExecutionException | TimeoutException e) {
             throw ClusterErrors.unavailable("The consumer offsets cannot be read", e);
         }

@@ -397,6 +397,10 @@ final class PartitionOwnership implements LocalPartitions {
         return found;
     }
 
+    boolean isCutOff() {
+        return brokers.isCutOff();
+    }
+
     private void requireLease() {
         if (!brokers.leaseHolds()) {
             throw ClusterErrors.notPrimary("This broker may have lost its session with the metadata store.");

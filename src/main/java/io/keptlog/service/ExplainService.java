@@ -24,8 +24,10 @@ import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.Replication;
 import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -99,7 +101,7 @@ public final class ExplainService {
         TopicEntry entry = CatalogLookup.topic(catalog.state(), stream, topic, Missing.PLAIN);
         List<PartitionState> partitions = new ArrayList<>();
         AtRisk unsynced = AtRisk.NOTHING;
-        AtRisk all = AtRisk.NOTHING;
+        var stored = new HashMap<PartitionSpec, AtRisk>();
         for (PartitionSpec spec : entry.specs()) {
             PartitionLog log = openLogs.findNow(spec);
             int id = spec.ref().partitionId();
@@ -115,7 +117,7 @@ public final class ExplainService {
                 continue;
             }
             unsynced = unsynced.plus(status.atRisk());
-            all = all.plus(everything(log, status));
+            stored.put(spec, everything(log, status));
             partitions.add(new PartitionState(
                     id,
                     status.endOffset(),
@@ -123,9 +125,10 @@ public final class ExplainService {
                     status.atRisk(),
                     status.state().name().toLowerCase(Locale.ROOT)));
         }
+        AtRisk all = stored.values().stream().reduce(AtRisk.NOTHING, AtRisk::plus);
         Durability durability = entry.options().durability();
         List<Failure> failures = replication.isPresent()
-                ? clusterFailures(replication.get(), entry, all)
+                ? clusterFailures(replication.get(), entry, stored, all)
                 : singleNodeFailures(durability, unsynced, all, disk.last());
         return new Explanation(
                 durability,
@@ -177,13 +180,19 @@ public final class ExplainService {
                 new Failure("device_loss", Verdict.LOST, all));
     }
 
-    private static List<Failure> clusterFailures(Replication replication, TopicEntry topic, AtRisk all) {
+    private static List<Failure> clusterFailures(
+            Replication replication, TopicEntry topic, Map<PartitionSpec, AtRisk> stored, AtRisk all) {
         List<BookieView> bookies = replication.bookies();
         Set<String> alive =
                 bookies.stream().filter(BookieView::alive).map(BookieView::id).collect(Collectors.toSet());
         var copies = new FewestCopies();
+        var ofPartitions = new HashMap<PartitionSpec, FewestCopies>();
         for (PartitionSpec partition : topic.specs()) {
-            copies.add(replication.of(partition.ref(), 0, 0), alive);
+            PartitionReplication found = replication.of(partition.ref(), 0, 0);
+            copies.add(found, alive);
+            ofPartitions
+                    .computeIfAbsent(partition, unused -> new FewestCopies())
+                    .add(found, alive);
         }
         boolean synced =
                 bookies.stream().filter(BookieView::alive).allMatch(b -> b.journalSync() == JournalSync.SYNCED);
@@ -192,11 +201,14 @@ public final class ExplainService {
         failures.add(
                 new Failure("power_loss", synced ? Verdict.KEPT : Verdict.MAY_BE_LOST, synced ? AtRisk.NOTHING : all));
         for (int lost = 1; lost <= copies.intended; lost++) {
-            Verdict verdict = copies.afterLossOf(lost);
+            AtRisk endangered = AtRisk.NOTHING;
+            for (var partition : ofPartitions.entrySet()) {
+                if (partition.getValue().afterLossOf(lost) != Verdict.KEPT) {
+                    endangered = endangered.plus(stored.getOrDefault(partition.getKey(), AtRisk.NOTHING));
+                }
+            }
             failures.add(new Failure(
-                    "loss_of_" + lost + (lost == 1 ? "_bookie" : "_bookies"),
-                    verdict,
-                    verdict == Verdict.KEPT ? AtRisk.NOTHING : all));
+                    "loss_of_" + lost + (lost == 1 ? "_bookie" : "_bookies"), copies.afterLossOf(lost), endangered));
         }
         return failures;
     }

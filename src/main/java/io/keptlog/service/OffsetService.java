@@ -21,6 +21,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -84,17 +85,19 @@ public final class OffsetService {
                                     + ", the offset of the newest message; got " + Long.toUnsignedString(offset) + ".",
                     "offset");
         }
-        await(at, offsets.store(at.partition(), at.consumer(), offset), deadline);
+        write(at, () -> offsets.store(at.partition(), at.consumer(), offset), deadline);
     }
 
     public void delete(Place place) {
         Deadline deadline = Deadline.in(writeTimeout);
         Resolved at = resolve(place, Missing.SPECIFIC);
-        await(at, offsets.delete(at.partition(), at.consumer()), deadline);
+        write(at, () -> offsets.delete(at.partition(), at.consumer()), deadline);
     }
 
-    private void await(Resolved at, long end, Deadline deadline) {
+    private void write(Resolved at, LongSupplier change, Deadline deadline) {
         try {
+            // A broker that passes the change on to the owner waits here already.
+            long end = change.getAsLong();
             strategies
                     .of(at.topic().options().consumerOffsetDurability())
                     .await(offsets.syncTarget(at.partition()), end, deadline);

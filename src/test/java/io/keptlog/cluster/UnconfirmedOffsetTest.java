@@ -28,14 +28,7 @@ class UnconfirmedOffsetTest {
     void nobodyReadsAnOffsetThatMayStillBeLost() throws Exception {
         try (var cluster = new LocalCluster(directory, 2);
                 var broker = new LedgerFixture(cluster);
-                var offsets = new OffsetLedger(
-                        broker.client,
-                        broker.metadata,
-                        "unconfirmed",
-                        QuorumPolicy.DEFAULT,
-                        broker.monitor,
-                        new AtomicLong(),
-                        ledgerId -> fail("lost"))) {
+                OffsetLedger offsets = open(broker, QuorumPolicy.DEFAULT)) {
             offsets.store(CONSUMER, 7, soon());
             long number = offsets.store(OTHER, 3, soon());
             assertThat(offsets.get(CONSUMER, soon())).hasValue(7);
@@ -48,6 +41,34 @@ class UnconfirmedOffsetTest {
                             KeptlogException.class, e -> assertThat(e.code()).isEqualTo(ErrorCode.QUORUM_UNAVAILABLE));
             assertThat(offsets.get(OTHER, soon())).hasValue(3);
         }
+    }
+
+    @Test
+    void offsetsCanBeReadWithTooFewBookiesForANewLedger() throws Exception {
+        try (var cluster = new LocalCluster(directory, 2);
+                var broker = new LedgerFixture(cluster)) {
+            try (OffsetLedger before = open(broker, QuorumPolicy.DEFAULT)) {
+                before.awaitReplicated(before.store(CONSUMER, 7, soon()), soon());
+            }
+            try (OffsetLedger after = open(broker, new QuorumPolicy(3, 3, 2))) {
+                assertThat(after.get(CONSUMER, soon())).hasValue(7);
+                assertThatThrownBy(() -> after.store(CONSUMER, 8, soon()))
+                        .isInstanceOfSatisfying(KeptlogException.class, e -> assertThat(e.code())
+                                .isEqualTo(ErrorCode.QUORUM_UNAVAILABLE));
+                assertThat(after.get(CONSUMER, soon())).hasValue(7);
+            }
+        }
+    }
+
+    private static OffsetLedger open(LedgerFixture broker, QuorumPolicy policy) {
+        return new OffsetLedger(
+                broker.client,
+                broker.metadata,
+                "partition",
+                policy,
+                broker.monitor,
+                new AtomicLong(),
+                ledgerId -> fail("lost"));
     }
 
     private static Deadline soon() {

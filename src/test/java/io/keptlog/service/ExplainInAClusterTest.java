@@ -2,6 +2,7 @@
 package io.keptlog.service;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
 
 import io.keptlog.domain.ClusterView.BookieView.JournalSync;
 import io.keptlog.domain.DepthReport.DepthCounts;
@@ -31,17 +32,21 @@ class ExplainInAClusterTest {
         replication.kept = audited(3, 0);
     }
 
-    private Map<String, Verdict> verdicts() {
-        var explained = new ExplainService(
+    private List<Failure> failures() {
+        return new ExplainService(
                         server.catalogStore,
                         server.openLogs,
                         Optional.of(replication),
                         new DiskProbeCache(Optional.empty(), server.clock),
                         anyTopic -> List.of(),
                         server.clock)
-                .explain(ServiceFixture.id(0), ServiceFixture.id(0));
+                .explain(ServiceFixture.id(0), ServiceFixture.id(0))
+                .failures();
+    }
+
+    private Map<String, Verdict> verdicts() {
         var verdicts = new LinkedHashMap<String, Verdict>();
-        for (Failure failure : explained.failures()) {
+        for (Failure failure : failures()) {
             verdicts.put(failure.failure(), failure.verdict());
         }
         return verdicts;
@@ -107,6 +112,21 @@ class ExplainInAClusterTest {
                 .containsEntry("loss_of_2_bookies", Verdict.LOST);
         replication.kept = audited(1, 0);
         assertThat(verdicts()).containsEntry("loss_of_1_bookie", Verdict.LOST);
+    }
+
+    @Test
+    void partitionsWithEnoughCopiesAreNotCountedAsAtRisk() {
+        server.aTopic(2, Map.of());
+        server.produce("has all copies");
+        replication.ledgers.add(new QuorumPolicy(3, 3, 2));
+        replication.keptOf.put(1, audited(1, 1));
+
+        assertThat(failures())
+                .extracting(Failure::failure, Failure::verdict, failure -> failure.atRisk()
+                        .messages())
+                .contains(
+                        tuple("loss_of_1_bookie", Verdict.MAY_BE_LOST, 0L),
+                        tuple("loss_of_2_bookies", Verdict.LOST, 1L));
     }
 
     @Test

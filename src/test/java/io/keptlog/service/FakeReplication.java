@@ -20,6 +20,7 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.storage.Replication;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
@@ -35,6 +36,8 @@ public final class FakeReplication implements Replication {
     public final List<String> ensemble = new ArrayList<>();
 
     public @Nullable KeptDepth kept;
+    /** For partitions that differ from the others, by ID. */
+    public final Map<Integer, KeptDepth> keptOf = new HashMap<>();
 
     /** A bookie of which nothing else is known. */
     public static BookieView bookie(String id, boolean writable, JournalSync journalSync) {
@@ -93,7 +96,8 @@ public final class FakeReplication implements Replication {
         for (QuorumPolicy policy : ledgers) {
             found.add(new LedgerReplication(found.size(), policy, 1, false, Map.of(0L, ensemble)));
         }
-        return new PartitionReplication(ledgers.getLast(), found, List.of(), kept);
+        return new PartitionReplication(
+                ledgers.getLast(), found, List.of(), keptOf.getOrDefault(partition.partitionId(), kept));
     }
 
     @Override

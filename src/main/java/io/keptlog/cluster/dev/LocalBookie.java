@@ -55,7 +55,8 @@ public final class LocalBookie implements AutoCloseable {
         conf.setMetadataServiceUri(metadataUri);
         conf.setBookiePort(port);
         conf.setAdvertisedAddress(host);
-        conf.setListeningInterface(null);
+        // Without an interface, a bookie listens on all addresses. With any, it listens on the advertised one.
+        conf.setListeningInterface("default");
         conf.setAllowLoopback(true);
         conf.setJournalDirName(directory.resolve("journal").toString());
         conf.setLedgerDirNames(new String[] {directory.resolve("ledgers").toString()});
@@ -88,7 +89,7 @@ public final class LocalBookie implements AutoCloseable {
         return conf;
     }
 
-    /** Creates BookKeeper's root in the metadata store, unless it exists. */
+    /** Creates BookKeeper's root in the metadata store. It must not exist yet. */
     public static void format(String metadataUri) throws Exception {
         var conf = new ServerConfiguration();
         conf.setMetadataServiceUri(metadataUri);

@@ -36,6 +36,10 @@ public final class LocalZooKeeper implements AutoCloseable {
         return connections.getLocalPort();
     }
 
+    public boolean has(String path) {
+        return server.getZKDatabase().getNode(path) != null;
+    }
+
     /** How many requests it has received. */
     public long requests() {
         return server.serverStats().getPacketsReceived();

@@ -3,6 +3,7 @@ package io.keptlog.http.edge;
 
 import io.keptlog.access.AccessControl;
 import io.keptlog.access.Authenticator;
+import io.keptlog.access.Caller;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import jakarta.servlet.DispatcherType;
@@ -15,6 +16,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
@@ -199,6 +201,10 @@ class SecurityConfiguration {
         /** The KeptlogException that explains why there is no caller. */
         static final String REFUSAL = AuthenticationFilter.class.getName() + ".refusal";
 
+        private static final Set<String> READING = Set.of("GET", "HEAD", "OPTIONS");
+        private static final Pattern BESIDE_CATALOG =
+                Pattern.compile("/snapshot|/streams/[^/]+/topics/[^/]+/consumer-offsets(/[^/]+)?");
+
         private final Authenticator authenticator;
 
         AuthenticationFilter(Authenticator authenticator) {
@@ -222,12 +228,19 @@ class SecurityConfiguration {
 
         private void identify(HttpServletRequest request) {
             try {
-                authenticator
-                        .authenticate(request.getHeader(HttpHeaders.AUTHORIZATION), request.getRemoteAddr())
-                        .enter();
+                String header = request.getHeader(HttpHeaders.AUTHORIZATION);
+                Caller caller = mayChangeCatalog(request)
+                        ? authenticator.authenticateForChange(header, request.getRemoteAddr())
+                        : authenticator.authenticate(header, request.getRemoteAddr());
+                caller.enter();
             } catch (KeptlogException e) {
                 request.setAttribute(REFUSAL, e);
             }
+        }
+
+        private static boolean mayChangeCatalog(HttpServletRequest request) {
+            return !READING.contains(request.getMethod())
+                    && !BESIDE_CATALOG.matcher(request.getRequestURI()).matches();
         }
     }
 }

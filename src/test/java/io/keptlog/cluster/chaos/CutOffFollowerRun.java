@@ -81,7 +81,9 @@ final class CutOffFollowerRun {
         }
         System.out.println("reads after an acknowledged write: " + fresh + " returned it, " + refused
                 + " got no answer, " + stale + " missed it");
-        return stale.get() == 0 && fresh.get() + refused.get() > 0;
+        int readiness = former.get("/actuator/health/readiness").status();
+        System.out.println("readiness of the broker that is cut off: " + readiness);
+        return readiness == 503 && stale.get() == 0 && fresh.get() + refused.get() > 0;
     }
 
     private static Reply write(Client broker, int partition) {
