@@ -128,6 +128,8 @@ logging:
     org.springframework.boot.diagnostics.LoggingFailureAnalysisReporter: "off"
     org.springframework.boot.autoconfigure.logging.ConditionEvaluationReportLogger: "off"
     org.springframework.boot.web.server.servlet.context.AnnotationConfigServletWebServerApplicationContext: error
+    # It warns of threads that outlive a failed start, which matters only to servers with several applications.
+    org.apache.catalina.loader.WebappClassLoaderBase: error
     org.apache.catalina: warn
     org.apache.coyote: warn
     org.springframework.boot.tomcat.TomcatWebServer: warn

@@ -3,6 +3,7 @@ package io.keptlog.access;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Limits;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -14,6 +15,7 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
+import java.util.Arrays;
 import java.util.Set;
 import javax.crypto.SecretKey;
 import javax.crypto.spec.SecretKeySpec;
@@ -24,7 +26,7 @@ import javax.crypto.spec.SecretKeySpec;
  * sessions, stop the server and delete the file.
  */
 public record SigningKey(SecretKey key) {
-    private static final int KEY_BYTES = 32;
+    private static final int KEY_BYTES = Limits.SIGNING_KEY_BYTES;
     private static final String FILE_MODE = "rw-------";
     private static final String DIRECTORY_MODE = "rwx------";
 
@@ -45,10 +47,14 @@ public record SigningKey(SecretKey key) {
                 Files.setPosixFilePermissions(file, PosixFilePermissions.fromString(FILE_MODE));
             }
             byte[] bytes = Files.readAllBytes(file);
-            if (bytes.length != KEY_BYTES) {
+            // A damaged file system often leaves zeros, with which anybody could sign a token.
+            if (bytes.length != KEY_BYTES || Arrays.equals(bytes, new byte[KEY_BYTES])) {
                 throw new KeptlogException(
                         ErrorCode.INVALID_CONFIGURATION,
-                        "The signing key secret/jwt.key has " + bytes.length + " bytes and must have " + KEY_BYTES
+                        "The signing key secret/jwt.key has "
+                                + (bytes.length == KEY_BYTES
+                                        ? "only zeros"
+                                        : bytes.length + " bytes and must have " + KEY_BYTES)
                                 + ". Delete the file to create a new key; this ends all sessions.");
             }
             return new SigningKey(new SecretKeySpec(bytes, "HmacSHA256"));

@@ -83,12 +83,8 @@ final class TopicCommand {
         requireUnit(options);
         warnOfCompression(options);
         Map<String, String> chosen = new HashMap<>(options == null ? Map.of() : options);
-        if (durability != null) {
-            chosen.put(DURABILITY, durability);
-        }
-        if (offsetDurability != null) {
-            chosen.put(OFFSET_DURABILITY, offsetDurability);
-        }
+        choose(chosen, DURABILITY, durability);
+        choose(chosen, OFFSET_DURABILITY, offsetDurability);
         try (ServerClient client = server.connect()) {
             JsonNode created =
                     client.json("POST", topic.streamPath() + "/topics", newTopic(topic.topic(), partitions, chosen));
@@ -346,6 +342,14 @@ final class TopicCommand {
             topic.requireUnambiguous(client);
             client.delete(topic.path());
             output.printDone("deleted", topic.toString(), "Deleted topic " + topic + ".");
+        }
+    }
+
+    private static void choose(Map<String, String> options, String name, @Nullable String value) throws IOException {
+        String other = value == null ? null : options.put(name, value);
+        if (other != null && !other.equals(value)) {
+            throw new SharedOptions.ServerCommand.Misuse(
+                    name + " has two values: " + other + " and " + value + ". Give only one.");
         }
     }
 }

@@ -79,6 +79,9 @@ final class UserCommand {
     private static JsonNode json(Path file) throws IOException {
         try {
             JsonNode content = Output.JSON.readTree(Files.readAllBytes(file));
+            if (!content.isObject()) {
+                throw new IOException(file + " must contain a JSON object; {} removes all permissions.");
+            }
             JsonNode permissions = content.has("permissions") ? content.path("permissions") : content;
             requireKnown(permissions, Permissions.class);
             requireKnown(permissions.path("global"), Permissions.GlobalPermissions.class);

@@ -42,6 +42,9 @@ public final class Limits {
     // --- sessions ---
     /** Lifetime of a JWT. */
     public static final int SESSION_SECONDS = 3_600;
+
+    /** The key that signs access tokens. */
+    public static final int SIGNING_KEY_BYTES = 32;
     /** The server's own tokens have about 350 characters. */
     public static final int SESSION_TOKEN_MAX_CHARS = 1_000;
     /** Verified JWTs that are cached, so that their next request needs no signature check. */

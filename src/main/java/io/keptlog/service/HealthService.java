@@ -67,6 +67,9 @@ public final class HealthService implements ExplainService.Problems {
     }
 
     private static String advice(RecoveryReport.KeptReport kept) {
+        if (kept.report().found() == RecoveryReport.Found.MISSING_PARTITION) {
+            return " Stop the server and restore the directory from a backup, or purge or delete the topic.";
+        }
         return kept.report().needsRepair()
                 ? " Later messages may be intact. If 'keptlog verify' confirms the damage, stop the server and restore"
                         + " a backup, or run: keptlog repair --keep-beyond --partition "

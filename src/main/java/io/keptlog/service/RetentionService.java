@@ -11,6 +11,7 @@ import io.keptlog.domain.Offsets;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.PeriodicTask;
+import io.keptlog.domain.RecoveryReport.KeptReport;
 import io.keptlog.domain.ServiceObserver;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
@@ -29,7 +30,6 @@ import java.time.InstantSource;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -93,8 +93,19 @@ public final class RetentionService implements AutoCloseable {
         for (StreamEntry stream : catalog.state().streams().values()) {
             for (TopicEntry topic : stream.topics().values()) {
                 if (topic.options().hasRetention()) {
-                    topic.specs().forEach(spec -> applyLimits(topic, spec));
+                    topic.specs().forEach(spec -> tryLimits(topic, spec));
                 }
+            }
+        }
+    }
+
+    /** A partition that is damaged or out of reach must not keep the others from being cleaned up. */
+    private void tryLimits(TopicEntry topic, PartitionSpec spec) {
+        try {
+            applyLimits(topic, spec);
+        } catch (KeptlogException e) {
+            if (mayWarn(spec.ref())) {
+                LOG.warn("partition {}: retention is paused. {}", spec.ref(), e.reason());
             }
         }
     }
@@ -179,21 +190,15 @@ public final class RetentionService implements AutoCloseable {
      * @param why for the log
      */
     private void delete(PartitionLog log, long endOffset, Gap.Reason reason, String why) {
+        if (endOffset == 0) {
+            return;
+        }
         // Every consumer that stores offsets has read everything up to the lowest stored one.
         ConsumerOffset slowest = offsets.list(log.spec()).stream()
                 .min(Comparator.comparingLong(ConsumerOffset::offset))
                 .orElse(null);
         // A cluster notices lost offsets when they are read, so this comes after that.
-        KeptlogException doubt = endOffset > 0 ? doubt(log.spec()) : null;
-        if (doubt != null) {
-            if (reason != Gap.Reason.RETENTION) {
-                throw doubt;
-            }
-            if (mayWarn(log.spec().ref())) {
-                LOG.warn("partition {}: retention is paused. {}", log.spec().ref(), doubt.reason());
-            }
-            return;
-        }
+        requireNoDoubt(log.spec());
         long end = endOffset;
         if (slowest != null && slowest.offset() + 1 < endOffset) {
             end = slowest.offset() + 1;
@@ -217,21 +222,21 @@ public final class RetentionService implements AutoCloseable {
                 why);
     }
 
-    /** Why the known limits and offsets cannot be trusted; null if they can. */
-    private @Nullable KeptlogException doubt(PartitionSpec spec) {
+    /** Throws if limits or offsets may be missing. */
+    private void requireNoDoubt(PartitionSpec spec) {
         if (catalog.damage() != null) {
-            return new KeptlogException(
+            throw new KeptlogException(
                     ErrorCode.CATALOG_FENCED, "No messages are deleted while the catalog is damaged.");
         }
-        return reports.kept().stream()
-                .filter(kept -> kept.stopsRetentionOf(spec))
-                .findFirst()
-                .map(kept -> new KeptlogException(
+        for (KeptReport kept : reports.kept()) {
+            if (kept.stopsRetentionOf(spec)) {
+                throw new KeptlogException(
                         ErrorCode.OFFSETS_FENCED,
                         "No messages are deleted while recovery report " + kept.id()
                                 + " is open. Check the topics' limits and the consumers' offsets, then run: keptlog recovery resolve "
-                                + kept.id()))
-                .orElse(null);
+                                + kept.id());
+            }
+        }
     }
 
     /** Once an hour for each topic. */

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -118,10 +119,20 @@ public final class UserService {
         condition.accept(catalog.state());
         String hash = hashing.hash(password);
         long now = Micros.now(clock);
+        // A restored catalog gives IDs out again. The sessions of an ID's former user must not fit its new one.
+        int generation = ThreadLocalRandom.current().nextInt(1 << 30);
         return change(state -> {
                     condition.accept(state);
                     return new CatalogChange.UserCreated(new UserEntry(
-                            state.nextUserId(), now, username, hash, active, 0, null, granted, new TreeMap<>()));
+                            state.nextUserId(),
+                            now,
+                            username,
+                            hash,
+                            active,
+                            generation,
+                            null,
+                            granted,
+                            new TreeMap<>()));
                 })
                 .user();
     }

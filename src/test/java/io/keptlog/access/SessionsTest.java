@@ -91,6 +91,16 @@ class SessionsTest {
     }
 
     @Test
+    void aSessionDoesNotPassToTheUserWhoGetsItsIdAfterARestore() {
+        String token = login();
+        var restored = new UserService(new InMemoryCatalog(), ServiceFixture.NO_HASHING, () -> now);
+        restored.createRoot("root", "word");
+        assertThat(restored.create("admin", "word", true, null).id()).isEqualTo(userId);
+
+        requireEnded(new Sessions(SigningKey.load(directory), restored, () -> now), token);
+    }
+
+    @Test
     void onlyTheLastSessionThatChangedThePasswordGoesOn() {
         String first = login();
         changePassword(first, "word", "second");

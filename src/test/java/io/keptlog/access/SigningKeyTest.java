@@ -42,5 +42,7 @@ class SigningKeyTest {
         assertThatThrownBy(() -> SigningKey.load(data))
                 .isInstanceOf(KeptlogException.class)
                 .hasMessageContaining("jwt.key");
+        Files.write(data.resolve("secret/jwt.key"), new byte[32]);
+        assertThatThrownBy(() -> SigningKey.load(data)).hasMessageContaining("only zeros");
     }
 }

@@ -178,6 +178,15 @@ class ServerCommandsTest {
     }
 
     @Test
+    void anEmptyPermissionFileAndContradictingLevelsAreRefusedBeforeAnythingIsSent() throws IOException {
+        assertThat(run("user permissions alice " + file("")).err()).contains("must contain a JSON object");
+        assertThat(run("topic create s t -c durability=persisted --durability replicated")
+                        .err())
+                .contains("two values");
+        assertThat(sent).isEmpty();
+    }
+
+    @Test
     void aSlashBetweenStreamAndTopicIsExplained() throws IOException {
         for (String command : List.of(
                 "tail shop/orders",

@@ -9,7 +9,9 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import io.keptlog.domain.ConsumerKey;
+import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.PartitionRef;
 import io.keptlog.service.TopicOption.TopicSettings;
 import java.time.Duration;
 import java.util.List;
@@ -50,6 +52,21 @@ class RetentionServiceTest {
         server.catalogStore.damage("both copies are damaged");
         server.retention.round();
         assertThat(first()).isZero();
+    }
+
+    @Test
+    void aDamagedPartitionDoesNotStopTheRetentionOfOthers() {
+        aLogOfThreeHours(Map.of("message_expiry", "1 min"));
+        server.log(0).refuseDeletions();
+        server.catalog.createTopic(id(0), "later", 1, ServiceFixture.settings(Map.of("message_expiry", "1 min")));
+        var later = server.logs.find(new PartitionRef(0, 1, 0));
+        later.append(ServiceFixture.batch("old"), Deadline.inMillis(1_000));
+        later.roll();
+        server.passes(Duration.ofHours(1));
+
+        server.retention.round();
+
+        assertThat(later.status().firstOffset()).isEqualTo(1);
     }
 
     @Test

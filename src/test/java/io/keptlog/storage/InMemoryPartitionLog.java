@@ -39,6 +39,7 @@ public final class InMemoryPartitionLog implements PartitionLog {
     private final List<List<Batch>> segments = new ArrayList<>(List.of(new ArrayList<>()));
     private final ProducerStates producers = new ProducerStates();
     private final TailWatch watch = new TailWatch();
+    private boolean deletes = true;
     private long first;
     private long end;
     private long persisted;
@@ -274,8 +275,15 @@ public final class InMemoryPartitionLog implements PartitionLog {
                 segment.getLast().timeMicros());
     }
 
+    public synchronized void refuseDeletions() {
+        deletes = false;
+    }
+
     @Override
     public synchronized List<SealedSegment> deleteSegments(long endOffset, Gap.Reason reason) {
+        if (!deletes) {
+            throw new KeptlogException(ErrorCode.PARTITION_FENCED, "The partition is damaged.");
+        }
         List<SealedSegment> gone = new ArrayList<>();
         while (segments.size() > 1 && segments.getFirst().getLast().end() <= endOffset) {
             gone.add(sealed(segments.removeFirst()));

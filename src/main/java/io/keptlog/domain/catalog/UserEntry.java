@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * A user.
  *
- * @param generation increases with each change of password or status, which ends the sessions of older generations
+ * @param generation starts at random and increases with each change of password or status, which ends the sessions of older generations
  * @param keptSession JWT id of the session that made the last such change and therefore stays valid, or null
  * @param permissions null if none were granted
  */

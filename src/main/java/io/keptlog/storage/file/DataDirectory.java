@@ -216,8 +216,8 @@ public final class DataDirectory implements AutoCloseable {
             String text = bytes == null ? "" : new String(bytes.toArray(ValueLayout.JAVA_BYTE), US_ASCII);
             if (!LINES.matcher(text).matches()) {
                 throw new DataDirectoryException("data directory " + directory
-                        + ": the format file is damaged; restore it from a backup or repair it (version " + VERSION
-                        + " is this program's)");
+                        + ": the format file is damaged; restore it from a backup. If this version wrote the directory, the file has the lines "
+                        + VERSION + ", catalog, offsets and reports");
             }
             List<String> lines = Arrays.asList(text.split("\n"));
             int version = Integer.parseInt(lines.getFirst());

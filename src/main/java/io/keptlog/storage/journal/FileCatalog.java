@@ -28,6 +28,8 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The catalog as a journal of changes, with a copy in {@code catalog/a} and one in {@code catalog/b}; recovery takes each record from a copy
@@ -36,6 +38,7 @@ import org.jspecify.annotations.Nullable;
  * (CATALOG_FENCED).
  */
 public final class FileCatalog implements Catalog {
+    private static final Logger LOG = LoggerFactory.getLogger(FileCatalog.class);
     private static final String COMPONENT = "catalog journal";
     private static final String PART = "catalog";
 
@@ -100,7 +103,7 @@ public final class FileCatalog implements Catalog {
                         loaded,
                         Action.REFUSED,
                         refusal
-                                + ". Recent changes of topics and users may be missing, so nothing is changed or deleted, and only root can log in, with its password."
+                                + ". Recent changes of topics and users may be missing, so nothing is changed or deleted, and at most root can log in, with its password."
                                 + " Stop the server and restore the directory catalog/ from a backup.");
                 return catalog;
             }
@@ -109,6 +112,14 @@ public final class FileCatalog implements Catalog {
             } else if (loaded.condition() == Condition.ONE_COPY_BAD && data.made(PART)) {
                 // Before the part is marked as made, a single copy comes from a first start that was killed.
                 catalog.journal.report(reports::add, loaded, Action.REBUILT, loaded.detail());
+            }
+            if (loaded.highest() < CatalogMark.read(data)) {
+                catalog.journal.report(
+                        reports::add,
+                        loaded,
+                        Action.REPORTED,
+                        "it is older than the rest of the data directory, as after a restore. Repeat the changes of topics, users and tokens since"
+                                + " then. Retention deletes nothing until this report is resolved.");
             }
             catalog.start(data, loaded);
             return catalog;
@@ -136,6 +147,15 @@ public final class FileCatalog implements Catalog {
                         "the catalog could not be created: the disk is full or refuses writes");
             }
             data.markMade(PART);
+        }
+        if (journal.isWriting()) {
+            try {
+                CatalogMark.write(data, loaded.highest() + 1);
+            } catch (IOException e) {
+                LOG.warn(
+                        "catalog-generation could not be written, so a restore of the catalog may not be noticed: {}",
+                        e.toString());
+            }
         }
     }
 

@@ -119,8 +119,7 @@ public final class JournalRecovery {
                     .filter(f -> directory.equals(f.path().getParent()))
                     .limit(1)
                     .anyMatch(f -> !JournalLayout.isPrevious(f.path()));
-            boolean firstOfAll = generations.size() == 1 && newest.generation == 0;
-            if (!before && !firstOfAll) {
+            if (!before) {
                 return true;
             }
         }

@@ -2,6 +2,7 @@
 package io.keptlog.storage.tools;
 
 import io.keptlog.domain.Durability;
+import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.PartitionSpec.LogOptions;
@@ -78,6 +79,7 @@ public final class Verifier {
                     data.root().resolve("epoch"),
                     "The epoch file, which counts the starts, is missing or damaged.");
         }
+        signingKey();
         CatalogState catalog = catalog();
         decode("offset journal", "offsets", OffsetRecord::decode);
         decode("report journal", "reports", ReportRecord::read);
@@ -109,6 +111,21 @@ public final class Verifier {
                 bytes,
                 (System.nanoTime() - started) / 1_000_000,
                 findings);
+    }
+
+    /** A missing key is no damage: the next start creates one. */
+    private void signingKey() throws IOException {
+        Path file = data.root().resolve("secret").resolve("jwt.key");
+        if (files.exists(file)) {
+            MemorySegment key = ChecksummedFile.read(files, file, Limits.SIGNING_KEY_BYTES, Limits.SIGNING_KEY_BYTES);
+            if (key == null || key.mismatch(ChecksummedFile.allocate(Limits.SIGNING_KEY_BYTES)) < 0) {
+                damage(
+                        "signing key",
+                        Found.READ_ERROR,
+                        file,
+                        "The server will not start with this key. Delete the file; this ends all sessions.");
+            }
+        }
     }
 
     /** @return the catalog, or null when it may be incomplete */
@@ -167,7 +184,9 @@ public final class Verifier {
             if (data.made().test(part)) {
                 damage(component, Found.JOURNAL_DAMAGE, directory, "The journal is missing.");
             }
-        } else if (loaded.condition() != Condition.CLEAN) {
+        } else if (loaded.condition() != Condition.CLEAN
+                // The first start may have been killed between the two copies.
+                && (loaded.condition() != Condition.ONE_COPY_BAD || data.made().test(part))) {
             add(
                     !torn ? Severity.DAMAGE : data.inUse() ? Severity.NOTE : Severity.CRASH,
                     component,

@@ -12,6 +12,8 @@ import io.keptlog.domain.RecoveryReport.Found;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.CatalogContract;
+import io.keptlog.storage.file.ChecksummedFile;
+import io.keptlog.storage.file.DurableFiles;
 import io.keptlog.storage.file.FileLayer.Mode;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.file.FileLayer.StoreFile;
@@ -62,6 +64,39 @@ class FileCatalogTest extends CatalogContract {
 
     private void make(String name) {
         catalog().change(s -> stream(s, name));
+    }
+
+    @Test
+    void aCatalogFromABackupIsReportedOnce() throws IOException {
+        Path backup = JournalMachine.ROOT.resolve("backup");
+        machine.stop();
+        machine.disk.rename(CATALOG, backup);
+        copy(backup, CATALOG);
+        machine.start();
+        make("after the backup");
+        machine.stop();
+        DurableFiles.deleteTree(machine.disk, CATALOG);
+        machine.disk.rename(backup, CATALOG);
+
+        machine.start();
+        machine.restart();
+
+        assertThat(catalog().state().streams()).isEmpty();
+        assertThat(reports()).singleElement().satisfies(report -> {
+            assertThat(report.found()).isEqualTo(RecoveryReport.Found.JOURNAL_DAMAGE);
+            assertThat(report.needsAttention()).isTrue();
+        });
+    }
+
+    private void copy(Path from, Path to) throws IOException {
+        if (machine.disk.isDirectory(from)) {
+            DurableFiles.createDirectories(machine.disk, to);
+            for (Path child : machine.disk.list(from)) {
+                copy(child, to.resolve(child.getFileName().toString()));
+            }
+        } else {
+            DurableFiles.replace(machine.disk, to, ChecksummedFile.read(machine.disk, from, 0, Integer.MAX_VALUE));
+        }
     }
 
     private Path newest(String copy) throws IOException {

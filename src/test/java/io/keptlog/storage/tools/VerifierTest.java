@@ -11,6 +11,7 @@ import io.keptlog.storage.DamagedLog;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.StoreNode;
 import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
+import io.keptlog.storage.file.DurableFiles;
 import io.keptlog.storage.file.FaultyFiles;
 import io.keptlog.storage.file.SimulatedFiles;
 import io.keptlog.storage.log.PartitionPaths;
@@ -19,6 +20,7 @@ import io.keptlog.storage.tools.Verifier.Finding.Severity;
 import io.keptlog.storage.tools.Verifier.ProgressListener;
 import io.keptlog.storage.tools.Verifier.Report;
 import java.io.IOException;
+import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -102,6 +104,15 @@ class VerifierTest {
                 .asString()
                 .contains("damaged header");
         assertThat(report.messages()).isEqualTo(messages);
+    }
+
+    @Test
+    void aLostCopyOfTheCatalogAndAnEmptySigningKeyAreDamage() throws IOException {
+        DurableFiles.deleteTree(machine, DATA.resolve("catalog/a"));
+        DurableFiles.createDirectories(machine, DATA.resolve("secret"));
+        DurableFiles.replace(machine, DATA.resolve("secret/jwt.key"), MemorySegment.ofArray(new byte[32]));
+
+        assertThat(damages(check())).extracting(Finding::component).containsExactly("signing key", "catalog journal");
     }
 
     @Test
