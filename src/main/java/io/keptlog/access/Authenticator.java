@@ -3,10 +3,12 @@ package io.keptlog.access;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Limits;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.service.TokenService;
 import io.keptlog.service.UserService;
 import java.nio.charset.StandardCharsets;
+import java.time.InstantSource;
 import java.util.Base64;
 import org.jspecify.annotations.Nullable;
 import org.springframework.security.core.context.SecurityContext;
@@ -16,19 +18,22 @@ import org.springframework.security.core.context.SecurityContextHolder;
  * Authenticates a request by its Authorization header: {@code Bearer} with an access token (JWT) or a personal access token, or {@code
  * Basic} with username and password. Thread-safe.
  *
- * <p>A damaged catalog may have forgotten that a user, a permission or a token was deleted. Then only root gets in, and not with a personal access token.
+ * <p>A damaged catalog may have forgotten that a user, a permission or a token was deleted. Then only root gets in, with its password or a session that began after this start.
  */
 public final class Authenticator {
     private final Sessions sessions;
     private final TokenService tokens;
     private final PasswordCheck passwords;
     private final UserService users;
+    private final long startSeconds;
 
-    public Authenticator(Sessions sessions, TokenService tokens, PasswordCheck passwords, UserService users) {
-        this.users = users;
+    public Authenticator(
+            Sessions sessions, TokenService tokens, PasswordCheck passwords, UserService users, InstantSource clock) {
         this.sessions = sessions;
         this.tokens = tokens;
         this.passwords = passwords;
+        this.users = users;
+        this.startSeconds = clock.instant().getEpochSecond();
     }
 
     /**
@@ -40,7 +45,28 @@ public final class Authenticator {
         if (caller.userId() != UserEntry.ROOT_ID || caller.personalToken() != null) {
             requireCompleteCatalog();
         }
+        Caller.Session session = caller.session();
+        if (session != null
+                && users.mayBeOutdated()
+                && session.expirySeconds() - Limits.SESSION_SECONDS < startSeconds) {
+            throw new KeptlogException(
+                    ErrorCode.UNAUTHENTICATED,
+                    "The server cannot tell whether this access token was revoked. Log in again.");
+        }
         return caller;
+    }
+
+    /**
+     * Checks the password of a login.
+     *
+     * @throws KeptlogException INVALID_CREDENTIALS, TOO_MANY_LOGIN_ATTEMPTS, CATALOG_FENCED
+     */
+    public UserEntry logIn(String username, String password, String address) {
+        UserEntry user = passwords.check(username, password, address);
+        if (!user.isRoot()) {
+            requireCompleteCatalog();
+        }
+        return user;
     }
 
     /**

@@ -29,15 +29,29 @@ final class ClusterReports implements RecoveryReports {
         this.metadata = metadata;
     }
 
+    /** Does nothing if an open report says the same. Beyond the limit, resolved reports are dropped first. */
     @Override
     public void add(RecoveryReport report) {
         change(reports -> {
+            if (reports.stream().anyMatch(old -> old.isOpen() && saysTheSame(old.report(), report))) {
+                return;
+            }
             long id = reports.isEmpty() ? 0 : reports.getLast().id() + 1;
             reports.add(new KeptReport(id, report, null));
             while (reports.size() > REPORTS_MAX) {
-                reports.removeFirst();
+                reports.remove(reports.stream()
+                        .filter(old -> !old.isOpen())
+                        .findFirst()
+                        .orElse(reports.getFirst()));
             }
         });
+    }
+
+    private static boolean saysTheSame(RecoveryReport a, RecoveryReport b) {
+        return a.incarnation() == b.incarnation()
+                && a.fromOffset() == b.fromOffset()
+                && a.toOffset() == b.toOffset()
+                && a.detail().equals(b.detail());
     }
 
     private List<KeptReport> change(Consumer<List<KeptReport>> change) {
@@ -56,7 +70,7 @@ final class ClusterReports implements RecoveryReports {
 
     @Override
     public List<KeptReport> kept() {
-        ClusterMetadata.Value value = metadata.get(PATH);
+        ClusterMetadata.Value value = metadata.getLatest(PATH);
         return value == null ? List.of() : parse(value.bytes());
     }
 

@@ -177,6 +177,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
         Pointer former = pointer;
         Pointer moved = movePointer(fresh.getId());
         if (moved == null) {
+            broken = true;
             var ignored = client.deleteLedger(fresh.getId());
             throw ClusterErrors.notPrimary("Another broker has taken over the consumer offsets.");
         }

@@ -201,7 +201,7 @@ final class PartitionOwnership implements LocalPartitions {
         }
         try {
             OwnedLog log = storage.openLog(spec, catalog.policy(spec.ref()));
-            return new OwnedPartition(log, () -> storage.openOffsets(spec, catalog.policy(spec.ref())));
+            return new OwnedPartition(log, () -> openOffsets(spec));
         } catch (KeptlogException e) {
             if (e.code() == ErrorCode.PARTITION_NOT_FOUND) {
                 unlock(name, spec);
@@ -395,6 +395,18 @@ final class PartitionOwnership implements LocalPartitions {
         OwnedPartition found = acquire(spec);
         requireLease();
         return found;
+    }
+
+    /** Opening fences the last writer. Without a lease, that may be a newer owner, who would go on reading its own offsets. */
+    private OffsetLedger openOffsets(PartitionSpec spec) {
+        requireLease();
+        OffsetLedger opened = storage.openOffsets(spec, catalog.policy(spec.ref()));
+        try {
+            return current(opened);
+        } catch (KeptlogException e) {
+            opened.close();
+            throw e;
+        }
     }
 
     boolean isCutOff() {

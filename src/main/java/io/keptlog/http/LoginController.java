@@ -3,7 +3,6 @@ package io.keptlog.http;
 
 import io.keptlog.access.AccessControl;
 import io.keptlog.access.Authenticator;
-import io.keptlog.access.PasswordCheck;
 import io.keptlog.access.Sessions;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
@@ -28,13 +27,11 @@ import org.springframework.web.bind.annotation.RestController;
 @Tag(name = "Login")
 @RestController
 class LoginController {
-    private final PasswordCheck passwords;
     private final Authenticator authenticator;
     private final Sessions sessions;
     private final AccessControl access;
 
-    LoginController(PasswordCheck passwords, Authenticator authenticator, Sessions sessions, AccessControl access) {
-        this.passwords = passwords;
+    LoginController(Authenticator authenticator, Sessions sessions, AccessControl access) {
         this.authenticator = authenticator;
         this.sessions = sessions;
         this.access = access;
@@ -48,7 +45,7 @@ class LoginController {
     @SecurityRequirements
     @PostMapping("/users/login")
     IdentityInfo login(@Valid @RequestBody LoginRequest request, HttpServletRequest http) {
-        UserEntry user = passwords.check(request.username(), request.password(), http.getRemoteAddr());
+        UserEntry user = authenticator.logIn(request.username(), request.password(), http.getRemoteAddr());
         return IdentityInfo.of(sessions.issue(user));
     }
 

@@ -68,7 +68,7 @@ public final class HealthService implements ExplainService.Problems {
 
     private static String advice(RecoveryReport.KeptReport kept) {
         if (kept.report().found() == RecoveryReport.Found.MISSING_PARTITION) {
-            return " Stop the server and restore the directory from a backup, or purge or delete the topic.";
+            return " Stop the server and restore the directory from a backup, or give up the messages of all of its partitions by purging the topic.";
         }
         return kept.report().needsRepair()
                 ? " Later messages may be intact. If 'keptlog verify' confirms the damage, stop the server and restore"

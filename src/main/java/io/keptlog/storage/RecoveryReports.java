@@ -13,6 +13,11 @@ public interface RecoveryReports {
     /** The report is on stable storage when this returns. Recovery calls it before it changes anything. */
     void add(RecoveryReport report);
 
+    /** As {@link #add}, but if that fails, the report is listed nevertheless until the server stops. For damage that the start does not wait for. */
+    default void addOrRemember(RecoveryReport report) {
+        add(report);
+    }
+
     /** Oldest first. */
     List<RecoveryReport> list();
 

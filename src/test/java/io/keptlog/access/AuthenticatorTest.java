@@ -12,13 +12,15 @@ import static org.mockito.Mockito.when;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.service.UserService;
+import java.time.InstantSource;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 
 class AuthenticatorTest {
     private final Sessions sessions = mock();
     private final UserService users = mock();
-    private final Authenticator authenticator = new Authenticator(sessions, mock(), mock(), users);
+    private final Authenticator authenticator =
+            new Authenticator(sessions, mock(), mock(), users, InstantSource.system());
 
     @Test
     void aRevocationThatThisBrokerHasNotHeardOfStopsAChange() {

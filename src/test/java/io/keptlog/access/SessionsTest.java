@@ -311,7 +311,7 @@ class SessionsTest {
                 .subject(Integer.toString(userId))
                 .issuedAt(now)
                 .expiresAt(now.plusSeconds(Limits.SESSION_SECONDS))
-                .claim("gen", 0)
+                .claim("gen", user().generation())
                 .build();
         String old = NimbusJwtEncoder.withSecretKey(SigningKey.load(directory).key())
                 .algorithm(MacAlgorithm.HS256)

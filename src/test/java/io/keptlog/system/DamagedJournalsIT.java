@@ -29,6 +29,7 @@ class DamagedJournalsIT {
     static Path sound;
 
     private static String deletedToken;
+    private static String endedSession;
 
     @TempDir
     Path data;
@@ -51,7 +52,9 @@ class DamagedJournalsIT {
             deletedToken = root.post("/personal-access-tokens", "{'name': 'leaked', 'expiry': 0}")
                     .expect(200)
                     .text("/token");
+            endedSession = "Bearer " + root.session(Client.USERNAME, Client.PASSWORD);
             root.createStream("marker");
+            root.as(endedSession).delete("/users/logout").expect(204);
             root.delete("/users/mallory").expect(204);
             root.delete("/personal-access-tokens/leaked").expect(204);
             assertThat(server.terminate(Duration.ofSeconds(30))).isIn(0, 143);
@@ -110,6 +113,11 @@ class DamagedJournalsIT {
             root.as(null)
                     .post("/personal-access-tokens/login", "{'token': '%s'}", deletedToken)
                     .refused(503);
+            root.as(null)
+                    .post("/users/login", "{'username': 'mallory', 'password': '%s'}", PASSWORD)
+                    .refused(503);
+            root.as(endedSession).get("/streams").refused(401);
+            root.login(Client.USERNAME, Client.PASSWORD).get("/streams").expect(200);
 
             // The report can be resolved, but the catalog is still damaged.
             root.post("/recovery/0/resolve", "").expect(200);

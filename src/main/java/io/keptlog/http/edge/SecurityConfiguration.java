@@ -202,8 +202,8 @@ class SecurityConfiguration {
         static final String REFUSAL = AuthenticationFilter.class.getName() + ".refusal";
 
         private static final Set<String> READING = Set.of("GET", "HEAD", "OPTIONS");
-        private static final Pattern BESIDE_CATALOG =
-                Pattern.compile("/snapshot|/streams/[^/]+/topics/[^/]+/consumer-offsets(/[^/]+)?");
+        private static final Pattern BESIDE_CATALOG = Pattern.compile(
+                "/snapshot|/streams/[^/]+/topics/[^/]+/(consumer-offsets(/[^/]+)?|partitions/[^/]+/flush)");
 
         private final Authenticator authenticator;
 

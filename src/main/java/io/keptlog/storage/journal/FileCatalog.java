@@ -99,7 +99,7 @@ public final class FileCatalog implements Catalog {
             var catalog = new FileCatalog(settings, environment, syncMaxMillis, replay.state(), refusal);
             if (refusal != null) {
                 catalog.journal.report(
-                        reports::add,
+                        reports::addOrRemember,
                         loaded,
                         Action.REFUSED,
                         refusal
@@ -108,20 +108,22 @@ public final class FileCatalog implements Catalog {
                 return catalog;
             }
             if (loaded.condition() == Condition.TORN) {
-                catalog.journal.report(reports::add, loaded, Action.CUT, loaded.detail());
+                catalog.journal.report(reports::addOrRemember, loaded, Action.CUT, loaded.detail());
             } else if (loaded.condition() == Condition.ONE_COPY_BAD && data.made(PART)) {
                 // Before the part is marked as made, a single copy comes from a first start that was killed.
-                catalog.journal.report(reports::add, loaded, Action.REBUILT, loaded.detail());
+                catalog.journal.report(reports::addOrRemember, loaded, Action.REBUILT, loaded.detail());
             }
-            if (loaded.highest() < CatalogMark.read(data)) {
-                catalog.journal.report(
-                        reports::add,
-                        loaded,
-                        Action.REPORTED,
-                        "it is older than the rest of the data directory, as after a restore. Repeat the changes of topics, users and tokens since"
-                                + " then. Retention deletes nothing until this report is resolved.");
-            }
+            boolean mayMark = loaded.highest() >= CatalogMark.read(data)
+                    || catalog.journal.report(
+                            reports::addOrRemember,
+                            loaded,
+                            Action.REPORTED,
+                            "it is older than the rest of the data directory, as after a restore. Repeat the changes of topics, users and tokens since"
+                                    + " then. Retention deletes nothing until this report is resolved.");
             catalog.start(data, loaded);
+            if (mayMark) {
+                catalog.mark(data, loaded);
+            }
             return catalog;
         } catch (IOException e) {
             throw new DataDirectoryException("the catalog cannot be read: " + e.getMessage(), e);
@@ -148,6 +150,9 @@ public final class FileCatalog implements Catalog {
             }
             data.markMade(PART);
         }
+    }
+
+    private void mark(DataDirectory data, LoadedJournal loaded) {
         if (journal.isWriting()) {
             try {
                 CatalogMark.write(data, loaded.highest() + 1);

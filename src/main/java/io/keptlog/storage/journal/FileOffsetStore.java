@@ -101,13 +101,13 @@ public final class FileOffsetStore implements OffsetStore {
     private void report(LoadedJournal loaded, boolean damaged) {
         if (damaged) {
             journal.report(
-                    reports::add,
+                    reports::addOrRemember,
                     loaded,
                     Action.REBUILT,
                     "consumer offsets may be missing, or older than the last ones stored: " + loaded.detail()
                             + ". Retention deletes nothing until this report is resolved.");
         } else if (loaded.condition() == Condition.TORN) {
-            journal.report(reports::add, loaded, Action.CUT, loaded.detail());
+            journal.report(reports::addOrRemember, loaded, Action.CUT, loaded.detail());
         }
     }
 

@@ -126,6 +126,13 @@ public final class FileRecoveryReports implements RecoveryReports, AutoCloseable
         put(numbered(report));
     }
 
+    @Override
+    public void addOrRemember(RecoveryReport report) {
+        KeptReport kept = numbered(report);
+        remember(kept);
+        put(kept);
+    }
+
     private synchronized KeptReport numbered(RecoveryReport report) {
         return new KeptReport(nextId++, report, null);
     }

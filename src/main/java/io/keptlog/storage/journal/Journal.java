@@ -91,8 +91,8 @@ public final class Journal implements SyncTarget, AutoCloseable {
         background.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
     }
 
-    /** Logs and stores what recovery found, and what was done about it: CUT, REBUILT or REFUSED. */
-    void report(Consumer<RecoveryReport> reports, LoadedJournal found, Action action, String detail) {
+    /** Logs and stores what recovery found, and what was done about it. Returns whether it was stored. */
+    boolean report(Consumer<RecoveryReport> reports, LoadedJournal found, Action action, String detail) {
         boolean nothingLost = found.condition() == Condition.ONE_COPY_BAD && action == Action.REBUILT;
         var report = new RecoveryReport(
                 environment.clock.instant(),
@@ -110,9 +110,11 @@ public final class Journal implements SyncTarget, AutoCloseable {
         LOG.warn("Recovery: {} {}: {}", report.found(), action, report.detail());
         try {
             reports.accept(report);
+            return true;
         } catch (KeptlogException e) {
             // The start continues: the finding is in the log, and the server reports the disk error separately.
             LOG.error("The recovery report could not be stored: {} ({})", report, e.reason());
+            return false;
         }
     }
 

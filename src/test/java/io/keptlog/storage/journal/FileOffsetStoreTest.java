@@ -16,6 +16,7 @@ import io.keptlog.domain.RecoveryReport.Action;
 import io.keptlog.domain.RecoveryReport.Found;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.OffsetStoreContract;
+import io.keptlog.storage.file.DurableFiles;
 import io.keptlog.storage.file.FileLayer.Mode;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.file.FileLayer.StoreFile;
@@ -243,6 +244,22 @@ class FileOffsetStoreTest extends OffsetStoreContract {
         assertThat(machine.reports.list()).hasSize(1);
         assertThat(machine.reports.list().getFirst().found()).isEqualTo(Found.JOURNAL_TAIL);
         assertThat(machine.reports.list().getFirst().action()).isEqualTo(Action.CUT);
+    }
+
+    @Test
+    void lostOffsetsAreListedEvenIfTheirReportCannotBeStored() throws IOException {
+        storePersisted(ONE, 1);
+        machine.stop();
+        DurableFiles.deleteTree(machine.disk, OFFSETS);
+
+        machine.start(files -> files.failFrom(
+                Call.WRITE,
+                p -> p.startsWith(JournalMachine.ROOT.resolve("reports")),
+                1,
+                () -> new NoSpaceException("full")));
+
+        assertThat(machine.reports.kept()).anyMatch(kept -> kept.stopsRetentionOf(P0));
+        machine.files.heal();
     }
 
     @Test
