@@ -126,7 +126,7 @@ class DocumentedCommandsIT {
                 .matcher(document);
         assertThat(block.find()).isTrue();
         String commands = block.group(1)
-                .replace(" --duration 30", "")
+                .replaceAll(" --duration \\S+", "")
                 .replace("bench --", "bench --url http://127.0.0.1:3000 --warm-up 0 --duration 1 --");
         Shell.Outcome outcome = PastedCommands.run("docs/operating.md", commands, directory, server);
         assertThat(outcome.exitCode()).as(outcome.output()).isZero();
