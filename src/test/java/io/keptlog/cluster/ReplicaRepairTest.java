@@ -38,7 +38,9 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.apache.bookkeeper.client.BookKeeper;
+import org.apache.bookkeeper.client.RackawareEnsemblePlacementPolicy;
 import org.apache.bookkeeper.conf.ClientConfiguration;
+import org.apache.bookkeeper.net.BookieId;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -255,6 +257,14 @@ class ReplicaRepairTest {
         assertThat(missing()).isEmpty();
     }
 
+    /** Without this, a recovery replaces a missing bookie only if its failure arrives before the ack quorum does. */
+    public static final class WaitForAllCopies extends RackawareEnsemblePlacementPolicy {
+        @Override
+        public boolean areAckedBookiesAdheringToPlacementPolicy(Set<BookieId> acked, int writeQuorum, int ackQuorum) {
+            return acked.size() >= writeQuorum;
+        }
+    }
+
     /** A recovery replaces a missing bookie only from the entries on that it recovers. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
@@ -268,17 +278,15 @@ class ReplicaRepairTest {
         append(writer, "on two ", 6);
         cluster.addBookie(true);
         broker.awaitWritableBookies(3);
-        var defaults = new ClientConfiguration().setMetadataServiceUri(cluster.bookKeeperUri());
-        try (BookKeeper other = BookKeeper.forConfig(defaults).build()) {
+        var conf = new ClientConfiguration().setMetadataServiceUri(cluster.bookKeeperUri());
+        conf.setEnsemblePlacementPolicy(WaitForAllCopies.class);
+        conf.setEnforceMinNumFaultDomainsForWrite(true);
+        try (BookKeeper other = BookKeeper.forConfig(conf).build()) {
             other.openLedger(ledgerId, BookKeeper.DigestType.CRC32C, LedgerClient.NO_PASSWORD)
                     .close();
-            cluster.restart(1);
-            broker.awaitWritableBookies(4);
-            // The recovery has waited for two copies only; the third one is still on its way.
-            Awaitility.await()
-                    .atMost(Duration.ofSeconds(30))
-                    .untilAsserted(() -> assertMissing(away, CopyState.ABSENT));
         }
+        cluster.restart(1);
+        broker.awaitWritableBookies(4);
 
         var ensembles = new TreeMap<>(ledgers().getFirst().ensembles());
         assertThat(ensembles).as("the recovery has changed the ensemble").hasSize(2);
