@@ -3,9 +3,11 @@ package io.keptlog.cli;
 
 import io.keptlog.cli.SharedOptions.DataDirOption;
 import io.keptlog.cli.SharedOptions.OutputOption;
-import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.StoreObserver;
+import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
@@ -30,7 +32,8 @@ import java.time.InstantSource;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.Callable;
-import java.util.stream.Stream;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
@@ -47,6 +50,7 @@ final class RepairCommand implements Callable<Integer> {
     static final int REFUSED = 1;
 
     private static final String NOT_REPAIRED = "The partition was not repaired";
+    private static final Pattern PARTITION = Pattern.compile("([^/]+)/([^/]+)/([0-9]{1,9})");
     /** Extra space for indexes, the checkpoint and directories. */
     private static final long SPARE_BYTES = 16L << 20;
 
@@ -57,7 +61,7 @@ final class RepairCommand implements Callable<Integer> {
             names = "--partition",
             required = true,
             paramLabel = "STREAM/TOPIC/PARTITION",
-            description = "IDs of the partition as shown by verify, for example 0/1/2.")
+            description = "Names, or IDs as shown by verify: shop/orders/2 or 0/1/2.")
     private String partition = "";
 
     @ArgGroup(multiplicity = "1")
@@ -95,41 +99,41 @@ final class RepairCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        if (!partition.matches("[0-9]{1,9}/[0-9]{1,9}/[0-9]{1,9}")) {
-            return Output.refuse(NOT_REPAIRED, "--partition must be three IDs such as 0/1/2", REFUSED);
+        Matcher parts = PARTITION.matcher(partition);
+        if (!parts.matches()) {
+            return Output.refuse(NOT_REPAIRED, "--partition must look like shop/orders/2 or 0/1/2", REFUSED);
         }
-        int[] ids = Stream.of(partition.split("/")).mapToInt(Integer::parseInt).toArray();
-        var ref = new PartitionRef(ids[0], ids[1], ids[2]);
         try {
             DataDirectorySnapshot look = DataDirectorySnapshot.at(files, data.directory);
             if (look.inUse()) {
                 return Output.refuse(NOT_REPAIRED, look.root() + " is in use. Stop the server first.", REFUSED);
             }
-            PartitionSpec spec = spec(look.root(), ref);
+            PartitionSpec spec = spec(look.root(), parts);
             if (spec == null) {
                 return Output.refuse(
                         NOT_REPAIRED,
-                        "there is no partition " + ref + ". 'keptlog verify' shows the IDs of damaged ones.",
+                        "there is no partition " + partition + ". 'keptlog verify' shows the IDs of damaged ones.",
                         REFUSED);
             }
             return dryRun ? plan(look.root(), spec) : repair(look.root(), spec);
-        } catch (DataDirectoryException | IOException e) {
+        } catch (DataDirectoryException | KeptlogException | IOException e) {
             return Output.refuse(NOT_REPAIRED, String.valueOf(e.getMessage()), REFUSED);
         }
     }
 
-    private @Nullable PartitionSpec spec(Path root, PartitionRef ref) throws IOException {
+    private @Nullable PartitionSpec spec(Path root, Matcher parts) throws IOException {
         LoadedJournal loaded = JournalRecovery.load(files, FileCatalog.directories(root));
         var replay = new CatalogReplay(loaded, Instant.now().getEpochSecond());
         if (loaded.condition() == LoadedJournal.Condition.DAMAGED || replay.problem() != null) {
             throw new DataDirectoryException(
                     "the catalog is damaged. Restore the directory catalog/ from a backup first.");
         }
-        TopicEntry topic = replay.state().findTopic(ref.streamId(), ref.topicId());
+        StreamEntry stream = replay.state().findStream(Identifier.parse(parts.group(1), "stream"));
+        TopicEntry topic = stream == null ? null : stream.findTopic(Identifier.parse(parts.group(2), "topic"));
         return topic == null
                 ? null
                 : topic.specs().stream()
-                        .filter(spec -> spec.ref().equals(ref))
+                        .filter(spec -> spec.ref().partitionId() == Integer.parseInt(parts.group(3)))
                         .findFirst()
                         .orElse(null);
     }
@@ -197,7 +201,7 @@ final class RepairCommand implements Callable<Integer> {
                 result("not_damaged"),
                 "The messages of partition " + partition
                         + " are not damaged; nothing was changed. If verify names an index or the checkpoint,"
-                        + " start the server, which rebuilds them.");
+                        + " start the server, which rebuilds them when it needs them.");
         return DONE;
     }
 

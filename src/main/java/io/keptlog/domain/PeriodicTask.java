@@ -7,10 +7,11 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Runs a task again and again on its own thread, with a pause after each round. A failed round is logged and does not end it. Thread-safe. */
+/** Runs a task again and again on its own thread, with a pause after each round. A failed round does not end it. An outage is logged once a minute, an unexpected failure each time. Thread-safe. */
 public final class PeriodicTask implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(PeriodicTask.class);
     private static final Duration CLOSE_WAIT = Duration.ofSeconds(2);
+    private static final Duration WARN_EVERY = Duration.ofMinutes(1);
 
     private final String name;
     private final Duration pause;
@@ -33,11 +34,15 @@ public final class PeriodicTask implements AutoCloseable {
 
     private void run(Duration delay) {
         rest(delay);
+        Deadline quietUntil = Deadline.inMillis(0);
         while (!closed) {
             try {
                 round.run();
             } catch (KeptlogException e) {
-                LOG.warn("{} failed; next attempt in {} ms: {}", name, pause.toMillis(), e.reason());
+                if (quietUntil.passed()) {
+                    quietUntil = Deadline.in(WARN_EVERY);
+                    LOG.warn("{} failed; it tries again every {} ms: {}", name, pause.toMillis(), e.reason());
+                }
             } catch (RuntimeException | Error e) {
                 // Also after a lack of memory: leases and deadlines depend on these tasks.
                 LOG.warn("{} failed; next attempt in {} ms", name, pause.toMillis(), e);

@@ -30,7 +30,9 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /** Explains what each kind of failure would do to a topic's messages right now. */
@@ -127,16 +129,12 @@ public final class ExplainService {
         }
         AtRisk all = stored.values().stream().reduce(AtRisk.NOTHING, AtRisk::plus);
         Durability durability = entry.options().durability();
+        var found = new ArrayList<>(problems.problemsOf(entry));
         List<Failure> failures = replication.isPresent()
-                ? clusterFailures(replication.get(), entry, stored, all)
+                ? clusterFailures(replication.get(), entry, stored, all, found::add)
                 : singleNodeFailures(durability, unsynced, all, disk.last());
         return new Explanation(
-                durability,
-                entry.options().consumerOffsetDurability(),
-                failures,
-                partitions,
-                problems.problemsOf(entry),
-                disk.last());
+                durability, entry.options().consumerOffsetDurability(), failures, partitions, found, disk.last());
     }
 
     private AtRisk everything(PartitionLog log, LogStatus status) {
@@ -181,7 +179,11 @@ public final class ExplainService {
     }
 
     private static List<Failure> clusterFailures(
-            Replication replication, TopicEntry topic, Map<PartitionSpec, AtRisk> stored, AtRisk all) {
+            Replication replication,
+            TopicEntry topic,
+            Map<PartitionSpec, AtRisk> stored,
+            AtRisk all,
+            Consumer<String> problem) {
         List<BookieView> bookies = replication.bookies();
         Set<String> alive =
                 bookies.stream().filter(BookieView::alive).map(BookieView::id).collect(Collectors.toSet());
@@ -194,6 +196,7 @@ public final class ExplainService {
                     .computeIfAbsent(partition, unused -> new FewestCopies())
                     .add(found, alive);
         }
+        copies.away.forEach(bookie -> problem.accept("Bookie " + bookie + " is away, and holds copies of this topic."));
         boolean synced =
                 bookies.stream().filter(BookieView::alive).allMatch(b -> b.journalSync() == JournalSync.SYNCED);
         var failures = new ArrayList<Failure>();
@@ -215,6 +218,7 @@ public final class ExplainService {
 
     /** How many copies the messages of a topic have: always those of the message that has fewest. */
     private static final class FewestCopies {
+        private final Set<String> away = new TreeSet<>();
         /** Qw. */
         private int intended;
         /** Qa: so many bookies have confirmed each message. */
@@ -231,6 +235,12 @@ public final class ExplainService {
             for (LedgerReplication ledger : partition.ledgers()) {
                 // A missing ledger has nothing left to lose.
                 if (ledger.policy() != null) {
+                    if (ledger.entries() > 0) {
+                        ledger.ensembles().values().stream()
+                                .flatMap(List::stream)
+                                .filter(bookie -> !alive.contains(bookie))
+                                .forEach(away::add);
+                    }
                     add(
                             ledger.policy(),
                             ledger.ensembles().values().stream()

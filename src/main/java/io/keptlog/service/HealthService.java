@@ -71,8 +71,8 @@ public final class HealthService implements ExplainService.Problems {
             return " Stop the server and restore the directory from a backup, or give up the messages of all of its partitions by purging the topic.";
         }
         return kept.report().needsRepair()
-                ? " Later messages may be intact. If 'keptlog verify' confirms the damage, stop the server and restore"
-                        + " a backup, or run: keptlog repair --keep-beyond --partition "
+                ? " If 'keptlog verify' confirms the damage, stop the server and restore a backup, or repair it. Use --cut if"
+                        + " no later message is intact, otherwise: keptlog repair --keep-beyond --partition "
                         + kept.report().partition() + " --data-dir DIR"
                 : " When you have dealt with it, run: keptlog recovery resolve " + kept.id();
     }

@@ -105,7 +105,7 @@ public final class RetentionService implements AutoCloseable {
             applyLimits(topic, spec);
         } catch (KeptlogException e) {
             if (mayWarn(spec.ref())) {
-                LOG.warn("partition {}: retention is paused. {}", spec.ref(), e.reason());
+                LOG.warn("partition {}: retention is paused. {}", named(spec.ref()), e.reason());
             }
         }
     }
@@ -121,7 +121,7 @@ public final class RetentionService implements AutoCloseable {
                     log,
                     expiredEnd(log.sealedSegments(), options.messageExpiryMicros()),
                     Gap.Reason.RETENTION,
-                    "message_expiry " + Long.toUnsignedString(options.messageExpiryMicros()) + " µs");
+                    "message_expiry");
         }
         if (options.maxTopicSizeBytes() != TopicOptions.UNLIMITED) {
             long share = Long.divideUnsigned(
@@ -213,10 +213,8 @@ public final class RetentionService implements AutoCloseable {
         long bytes = deleted.stream().mapToLong(SealedSegment::sizeBytes).sum();
         observer.segmentsDeleted(reason, deleted.size(), bytes);
         LOG.info(
-                "partition {}: {} deleted {} segments, {}, {} bytes ({})",
-                log.spec().ref(),
-                reason.name().toLowerCase(Locale.ROOT),
-                deleted.size(),
+                "partition {}: deleted {}, {} bytes ({})",
+                named(log.spec().ref()),
                 Offsets.text(deleted.getFirst().baseOffset(), deleted.getLast().endOffset()),
                 bytes,
                 why);
@@ -252,16 +250,25 @@ public final class RetentionService implements AutoCloseable {
     }
 
     /** A consumer that never comes back holds its segments forever, so name it. */
-    private static void warn(PartitionRef partition, ConsumerOffset slowest, long endOffset, String why) {
+    private void warn(PartitionRef partition, ConsumerOffset slowest, long endOffset, String why) {
         LOG.warn(
                 "partition {}: retention cannot delete all messages up to offset {} ({}), because {} {} has stored"
                         + " offset {} and still needs the messages after it. If this consumer will not come back, delete"
                         + " its stored offset",
-                partition,
+                named(partition),
                 endOffset - 1,
                 why,
                 slowest.consumer().kind().name().toLowerCase(Locale.ROOT),
                 slowest.consumer().label(),
                 slowest.offset());
+    }
+
+    /** For example {@code 0/1/2 (shop/orders)}. */
+    private String named(PartitionRef partition) {
+        StreamEntry stream = catalog.state().streams().get(partition.streamId());
+        TopicEntry topic = stream == null ? null : stream.topics().get(partition.topicId());
+        return stream == null || topic == null
+                ? partition.toString()
+                : partition + " (" + stream.name() + "/" + topic.name() + ")";
     }
 }

@@ -46,7 +46,7 @@ function report(r, streams, again) {
     {class: 'card report'},
     h('div', {class: 'report-head'}, h('h2', {}, `${spaced(r.found)}: ${spaced(r.action)}`), r.open ? pill('open', 'warn') : pill(r.resolved === null ? 'information' : 'resolved', 'plain')),
     h('p', {}, r.detail),
-    r.open && (r.action === 'refused' || (r.action === 'reported' && positions !== null)) && r.stream_id !== null && h('p', {}, 'Later messages may be intact. If ', h('code', {}, 'keptlog verify'), ' confirms the damage, stop the server and restore a backup, or run ', h('code', {}, `keptlog repair --keep-beyond --partition ${r.stream_id}/${r.topic_id}/${r.partition_id} --data-dir DIR`), '.'),
+    r.open && (r.action === 'refused' || (r.action === 'reported' && positions !== null)) && r.stream_id !== null && h('p', {}, 'If ', h('code', {}, 'keptlog verify'), ' confirms the damage, stop the server and restore a backup, or run ', h('code', {}, `keptlog repair --keep-beyond --partition ${r.stream_id}/${r.topic_id}/${r.partition_id} --data-dir DIR`), '. If no later message is intact, use ', h('code', {}, '--cut'), ' instead.'),
     facts([
       ['Where', place(r, streams)],
       ['When', format.isoTime(r.time)],

@@ -47,9 +47,9 @@ class RetentionOverHttpTest {
         return root.get(topic).number("/partitions/0/segments_count");
     }
 
-    private static String told(String topic, String what) {
+    private String told(String topic, String what) {
         String partition = topic.replaceAll("/streams/(\\d+)/topics/(\\d+)", "$1/$2/0");
-        return "INFO .*partition " + partition + ": " + what;
+        return "INFO .*partition " + partition + " \\(.+/" + root.get(topic).text("/name") + "\\): " + what;
     }
 
     @Test
@@ -69,17 +69,14 @@ class RetentionOverHttpTest {
         assertThat(polled.offsets()).containsExactly(2L);
         root.produce(topic, 0, "next").has("/confirmations/0/base_offset", 3);
         assertThat(output.getOut())
-                .containsPattern(told(
-                        topic,
-                        "retention deleted 2 segments, offsets 0 to 1, \\d+ bytes \\(message_expiry 1 \u00b5s\\)"));
+                .containsPattern(told(topic, "deleted offsets 0 to 1, \\d+ bytes \\(message_expiry\\)"));
     }
 
     @Test
     void aDeletionOnRequestIsLoggedWithItsRange(CapturedOutput output) {
         String topic = topicWithSealed(1);
         root.delete(topic + "/partitions/0?segments_count=1").expect(204);
-        assertThat(output.getOut())
-                .containsPattern(told(topic, "deletion deleted 1 segments, offset 0, \\d+ bytes \\(on request\\)"));
+        assertThat(output.getOut()).containsPattern(told(topic, "deleted offset 0, \\d+ bytes \\(on request\\)"));
     }
 
     @Test
@@ -91,8 +88,7 @@ class RetentionOverHttpTest {
         assertThat(first.offsets().getFirst()).isPositive();
         assertThat(first.json().has("gap")).isFalse();
         assertThat(output.getOut())
-                .containsPattern(told(
-                        topic, "retention deleted \\d+ segments, .*\\(max_topic_size, 2097152 bytes per partition\\)"));
+                .containsPattern(told(topic, "deleted .*\\(max_topic_size, 2097152 bytes per partition\\)"));
     }
 
     @Test

@@ -33,6 +33,10 @@ class ExplainInAClusterTest {
     }
 
     private List<Failure> failures() {
+        return explain().failures();
+    }
+
+    private ExplainService.Explanation explain() {
         return new ExplainService(
                         server.catalogStore,
                         server.openLogs,
@@ -40,8 +44,7 @@ class ExplainInAClusterTest {
                         new DiskProbeCache(Optional.empty(), server.clock),
                         anyTopic -> List.of(),
                         server.clock)
-                .explain(ServiceFixture.id(0), ServiceFixture.id(0))
-                .failures();
+                .explain(ServiceFixture.id(0), ServiceFixture.id(0));
     }
 
     private Map<String, Verdict> verdicts() {
@@ -95,7 +98,9 @@ class ExplainInAClusterTest {
             replication.bookies.add(FakeReplication.bookie(bookie, true, JournalSync.SYNCED));
         }
         assertThat(verdicts()).containsEntry("loss_of_1_bookie", Verdict.KEPT);
+        assertThat(explain().problems()).isEmpty();
         replication.bookies.removeLast();
+        assertThat(explain().problems()).containsExactly("Bookie three is away, and holds copies of this topic.");
         assertThat(verdicts())
                 .containsEntry("loss_of_1_bookie", Verdict.UNKNOWN)
                 .containsEntry("loss_of_2_bookies", Verdict.MAY_BE_LOST)

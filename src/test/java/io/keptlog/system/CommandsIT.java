@@ -81,7 +81,7 @@ class CommandsIT {
 
         segment = new PartitionFiles(data, 0, 0, 0).newestSegment();
         PartitionFiles.flipBit(segment, PartitionFiles.frames(segment).getLast().position() + 110);
-        String dryRun = "java -jar target/keptlog.jar repair --partition 0/0/0 --dry-run ";
+        String dryRun = "java -jar target/keptlog.jar repair --partition s/t/0 --dry-run ";
         assertThat(run(dryRun + "--keep-beyond").output()).contains("Use --cut");
         assertThat(run(dryRun + "--cut").output()).contains("lost offsets are given to new messages");
     }

@@ -50,6 +50,8 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import tools.jackson.core.type.TypeReference;
 
 /**
@@ -58,6 +60,7 @@ import tools.jackson.core.type.TypeReference;
  */
 public final class PeerClient implements AutoCloseable {
     private static final int CONNECT_MILLIS = 2_000;
+    private static final Logger LOG = LoggerFactory.getLogger(PeerClient.class);
     private static final int KEEP_ALIVE_SECONDS = 5;
     /** The other broker has not started the request. */
     private static final Set<Status.Code> REFUSED_UNSEEN =
@@ -133,7 +136,8 @@ public final class PeerClient implements AutoCloseable {
             if (refusal != null) {
                 throw refusal;
             }
-            String why = e.getStatus().getCode() + ": " + e.getStatus().getDescription();
+            LOG.debug("A call to the broker at {} failed", address, e);
+            String why = inPlainWords(e.getStatus().getCode());
             if (write && progress.sent && !REFUSED_UNSEEN.contains(e.getStatus().getCode())) {
                 throw KeptlogException.causedBy(
                         e,
@@ -150,6 +154,17 @@ public final class PeerClient implements AutoCloseable {
                     Map.of(),
                     e);
         }
+    }
+
+    /** gRPC's own descriptions mean nothing to a client, and name addresses inside the cluster. */
+    private static String inPlainWords(Status.Code code) {
+        return switch (code) {
+            case DEADLINE_EXCEEDED -> "it took too long";
+            case UNAVAILABLE, CANCELLED -> "the connection failed";
+            case UNAUTHENTICATED -> "it does not accept this broker's secret";
+            case UNIMPLEMENTED -> "its version does not know this request";
+            default -> "gRPC status " + code;
+        };
     }
 
     /** After a failure, gRPC waits before it connects again. A new channel tries at once. */

@@ -31,10 +31,12 @@ import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
 import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -48,6 +50,7 @@ import org.slf4j.LoggerFactory;
  * because each record is complete in itself; a recovery report says so.
  */
 public final class FileOffsetStore implements OffsetStore {
+    private static final int NAMED_CONSUMERS_MAX = 3;
     private static final Logger LOG = LoggerFactory.getLogger(FileOffsetStore.class);
     private static final String COMPONENT = "offset journal";
     private static final String PART = "offsets";
@@ -234,21 +237,34 @@ public final class FileOffsetStore implements OffsetStore {
         }
         journal.awaitPersisted(end, Deadline.inMillis(Limits.JOURNAL_SYNC_MAX_MILLIS));
         long highest = beyond.stream().mapToLong(ConsumerOffset::offset).max().getAsLong();
-        reports.add(
-                new RecoveryReport(
-                        journal.environment.clock().instant(),
-                        partition.ref(),
-                        partition.incarnation(),
-                        RecoveryReport.Found.OFFSET_BEYOND_END,
-                        Action.CLAMPED,
-                        endOffset,
-                        highest + 1,
-                        -1,
-                        -1,
-                        false,
-                        null,
-                        beyond.size()
-                                + " stored consumer offsets were beyond the last message that was kept; they were moved back to it."));
+        reports.add(new RecoveryReport(
+                journal.environment.clock().instant(),
+                partition.ref(),
+                partition.incarnation(),
+                RecoveryReport.Found.OFFSET_BEYOND_END,
+                Action.CLAMPED,
+                endOffset,
+                highest + 1,
+                -1,
+                -1,
+                false,
+                null,
+                describe(beyond, endOffset > firstOffset)));
+    }
+
+    private static String describe(List<ConsumerOffset> beyond, boolean movedBack) {
+        String consumers = beyond.stream()
+                .map(o -> o.consumer().kind().name().toLowerCase(Locale.ROOT).replace('_', ' ') + " "
+                        + o.consumer().label() + " (at " + o.offset() + ")")
+                .sorted()
+                .limit(NAMED_CONSUMERS_MAX)
+                .collect(Collectors.joining(", "));
+        int others = beyond.size() - NAMED_CONSUMERS_MAX;
+        return (movedBack
+                        ? "Stored offsets beyond the last message that was kept were moved back to it: "
+                        : "No message was kept, so stored offsets were deleted: ")
+                + consumers
+                + (others > 0 ? " and " + others + " more." : ".");
     }
 
     @Override

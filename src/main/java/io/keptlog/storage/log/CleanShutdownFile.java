@@ -13,6 +13,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -71,14 +72,23 @@ public record CleanShutdownFile(Map<PartitionRef, Checkpoint> partitions) {
 
     /** Reads the file and changes nothing; {@link #NONE} when it is missing or damaged. */
     public static CleanShutdownFile read(FileLayer files, Path dataDir) throws IOException {
+        return Objects.requireNonNullElse(parse(files, dataDir), NONE);
+    }
+
+    public static boolean isDamaged(FileLayer files, Path dataDir) throws IOException {
+        // Twice, because a server may write or delete the file meanwhile.
+        return files.exists(path(dataDir)) && parse(files, dataDir) == null && files.exists(path(dataDir));
+    }
+
+    private static @Nullable CleanShutdownFile parse(FileLayer files, Path dataDir) throws IOException {
         long maxBytes = HEADER_BYTES + (long) ENTRY_BYTES * Limits.CLEAN_MARKER_PARTITIONS_MAX;
         MemorySegment bytes = ChecksummedFile.read(files, path(dataDir), HEADER_BYTES, maxBytes);
         if (bytes == null || !ChecksummedFile.isValid(bytes, MAGIC)) {
-            return NONE;
+            return null;
         }
         ByteBuffer in = ChecksummedFile.content(bytes);
         if (in.getInt() != VERSION || (long) in.getInt() * ENTRY_BYTES != in.remaining()) {
-            return NONE;
+            return null;
         }
         var partitions = new LinkedHashMap<PartitionRef, Checkpoint>();
         while (in.hasRemaining()) {
@@ -86,7 +96,7 @@ public record CleanShutdownFile(Map<PartitionRef, Checkpoint> partitions) {
             int unused = in.getInt();
             Checkpoint end = Checkpoint.read(bytes, ChecksummedFile.CONTENT_AT + in.position());
             if (end == null) {
-                return NONE;
+                return null;
             }
             in.position(in.position() + Checkpoint.BYTES);
             partitions.put(ref, end);
@@ -127,7 +137,7 @@ public record CleanShutdownFile(Map<PartitionRef, Checkpoint> partitions) {
         }
     }
 
-    private static Path path(Path dataDir) {
+    public static Path path(Path dataDir) {
         return dataDir.resolve("clean");
     }
 }

@@ -223,7 +223,7 @@ final class PartitionVerifier {
         Path path = paths.index(segment.baseOffset());
         String wrong = files.exists(path) ? wrong(path, segment) : null;
         if (wrong != null) {
-            damage(Found.DAMAGED_INDEX, path, wrong + " The next start rebuilds it.");
+            damage(Found.DAMAGED_INDEX, path, wrong + " The server rebuilds it when it next needs it.");
         }
     }
 

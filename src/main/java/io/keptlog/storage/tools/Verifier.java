@@ -79,6 +79,13 @@ public final class Verifier {
                     data.root().resolve("epoch"),
                     "The epoch file, which counts the starts, is missing or damaged.");
         }
+        if (CleanShutdownFile.isDamaged(files, data.root())) {
+            damage(
+                    "data directory",
+                    Found.DAMAGED_CHECKPOINT,
+                    CleanShutdownFile.path(data.root()),
+                    "The record of the last graceful stop is damaged. The next start checks the logs as after a crash.");
+        }
         signingKey();
         CatalogState catalog = catalog();
         decode("offset journal", "offsets", OffsetRecord::decode);

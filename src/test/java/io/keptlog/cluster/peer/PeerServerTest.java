@@ -3,6 +3,7 @@ package io.keptlog.cluster.peer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
 import static org.mockito.ArgumentMatchers.any;
 import static org.mockito.ArgumentMatchers.anyLong;
@@ -202,5 +203,13 @@ class PeerServerTest {
         for (Socket stranger : strangers) {
             stranger.close();
         }
+    }
+
+    @Test
+    void aClientIsToldInPlainWordsWhyTheOwnerCannotBeReached() {
+        server.close();
+
+        assertThatThrownBy(() -> deleteSegments(client, 30_000))
+                .hasMessageContaining("cannot be reached (the connection failed).");
     }
 }

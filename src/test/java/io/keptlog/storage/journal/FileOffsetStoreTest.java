@@ -449,7 +449,8 @@ class FileOffsetStoreTest extends OffsetStoreContract {
                 assertThat(report.found()).isEqualTo(Found.OFFSET_BEYOND_END);
                 assertThat(report.fromOffset()).isEqualTo(10);
                 assertThat(report.toOffset()).isEqualTo(701);
-                assertThat(report.detail()).startsWith("2 stored consumer offsets");
+                assertThat(report.detail())
+                        .endsWith("moved back to it: consumer 4294967295 (at 700), consumer group 1 (at 10).");
             });
         }
     }

@@ -14,6 +14,7 @@ import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
 import io.keptlog.storage.file.DurableFiles;
 import io.keptlog.storage.file.FaultyFiles;
 import io.keptlog.storage.file.SimulatedFiles;
+import io.keptlog.storage.log.CleanShutdownFile;
 import io.keptlog.storage.log.PartitionPaths;
 import io.keptlog.storage.tools.Verifier.Finding;
 import io.keptlog.storage.tools.Verifier.Finding.Severity;
@@ -78,6 +79,16 @@ class VerifierTest {
         assertThat(report.segments()).isGreaterThan(6);
         assertThat(report.journalRecords()).isPositive();
         assertThat(report.bytes()).isPositive();
+    }
+
+    @Test
+    void aDamagedRecordOfTheLastStopIsFound() throws IOException {
+        CleanShutdownFile.NONE.write(machine, DATA);
+        assertThat(check().findings()).isEmpty();
+
+        files(0).write(CleanShutdownFile.path(DATA), 9, new byte[] {7});
+
+        assertThat(damages(check())).extracting(Finding::file).containsExactly("clean");
     }
 
     @Test
