@@ -78,7 +78,12 @@ public final class TailWatch {
      */
     public long awaitBeyond(long known, LongSupplier end, Deadline deadline) {
         Thread waiting = Thread.currentThread();
-        Runnable wake = () -> LockSupport.unpark(waiting);
+        // The permit to run is not enough: if asking for the end parks this thread, it uses the permit up.
+        var woken = new AtomicBoolean();
+        Runnable wake = () -> {
+            woken.set(true);
+            LockSupport.unpark(waiting);
+        };
         boolean interrupted = false;
         add(wake);
         try {
@@ -89,7 +94,10 @@ public final class TailWatch {
                 if (why != null) {
                     throw why.get();
                 }
-                LockSupport.parkNanos(this, deadline.remainingNanos());
+                if (!woken.get()) {
+                    LockSupport.parkNanos(this, deadline.remainingNanos());
+                }
+                woken.set(false);
                 interrupted |= Thread.interrupted();
                 arm();
                 now = end.getAsLong();
