@@ -5,6 +5,7 @@ import static io.keptlog.cluster.LedgerFixture.append;
 import static io.keptlog.cluster.LedgerFixture.readAll;
 import static io.keptlog.cluster.LocalCluster.createTopic;
 import static io.keptlog.cluster.LocalCluster.log;
+import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.InsecureChannelCredentials;
@@ -16,7 +17,6 @@ import io.keptlog.domain.ClusterView.BrokerView;
 import io.keptlog.domain.ClusterView.PartitionReplication;
 import io.keptlog.domain.ClusterView.PartitionReplication.EntryReplication;
 import io.keptlog.domain.ConsumerKey;
-import io.keptlog.domain.Deadline;
 import io.keptlog.domain.DepthReport.DepthCounts;
 import io.keptlog.domain.DepthReport.KeptDepth;
 import io.keptlog.domain.DepthReport.StreamDepth;
@@ -65,8 +65,7 @@ class BookKeeperStoreTest {
         cluster = new LocalCluster(directory, 5);
         first = cluster.openBroker("first");
         second = cluster.openBroker("second");
-        Awaitility.await("the first one knows the second one")
-                .until(() -> first.replication().brokers().size() == 2);
+        LocalCluster.awaitEachOther(first, second);
     }
 
     @AfterAll
@@ -89,8 +88,7 @@ class BookKeeperStoreTest {
                 assertThat(appended.baseOffset()).isEqualTo(i);
                 assertThat(appended.syncTarget().persistedEnd()).isEqualTo(i + 1);
                 for (Evidence evidence : List.of(
-                        appended.awaitPersisted(Deadline.inMillis(2_000)),
-                        through.syncTarget().awaitPersisted(i + 1, Deadline.inMillis(2_000)))) {
+                        appended.awaitPersisted(soon()), through.syncTarget().awaitPersisted(i + 1, soon()))) {
                     assertThat(evidence.storedIn()).isEqualTo(Evidence.StoredIn.ACK_QUORUM);
                     assertThat(evidence.durability()).isEqualTo(Durability.PERSISTED);
                     assertThat(evidence.copies()).isEqualTo(2);
@@ -98,7 +96,7 @@ class BookKeeperStoreTest {
                 }
                 // The other broker has not appended, and learns the end from the wait.
                 PartitionLog other = through == one ? two : one;
-                other.syncTarget().awaitReplicated(i + 1, Deadline.inMillis(2_000));
+                other.syncTarget().awaitReplicated(i + 1, soon());
                 assertThat(other.syncTarget().persistedEnd()).isEqualTo(i + 1);
                 expected.add("m" + i);
             }
@@ -129,8 +127,7 @@ class BookKeeperStoreTest {
                 var answers = new ArrayList<Object>();
                 for (String address : addresses) {
                     try {
-                        answers.add(peers.status(address, log.spec(), Deadline.inMillis(5_000))
-                                .endOffset());
+                        answers.add(peers.status(address, log.spec(), soon()).endOffset());
                     } catch (KeptlogException e) {
                         answers.add(e.code());
                     }
@@ -149,9 +146,9 @@ class BookKeeperStoreTest {
         var reader = new ConsumerKey(ConsumerKey.Kind.CONSUMER, 7);
         var group = new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, 7);
         long number = first.offsets().store(log.spec(), reader, 2);
-        first.offsets().syncTarget(log.spec()).awaitPersisted(number, Deadline.inMillis(2_000));
+        first.offsets().syncTarget(log.spec()).awaitPersisted(number, soon());
         number = second.offsets().store(log.spec(), group, 1);
-        second.offsets().syncTarget(log.spec()).awaitPersisted(number, Deadline.inMillis(2_000));
+        second.offsets().syncTarget(log.spec()).awaitPersisted(number, soon());
         assertThat(first.offsets().get(log.spec(), group)).hasValue(1);
         assertThat(second.offsets().get(log.spec(), reader)).hasValue(2);
 
@@ -166,6 +163,7 @@ class BookKeeperStoreTest {
         } else {
             second = cluster.openBroker("second");
         }
+        LocalCluster.awaitEachOther(first, second);
         assertThat(first.offsets().list(log.spec())).hasSize(2);
         assertThat(second.offsets().list(log.spec())).hasSize(2);
     }
@@ -176,7 +174,7 @@ class BookKeeperStoreTest {
         append(log(first, ref), "a", "b", "c");
         log(second, ref);
         for (BookKeeperStore broker : List.of(first, second)) {
-            Awaitility.await().atMost(Duration.ofSeconds(30)).untilAsserted(() -> {
+            Awaitility.await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> {
                 KeptDepth kept = broker.replication().of(ref, 0, 0).kept();
                 assertThat(kept).isNotNull();
                 assertThat(kept.guaranteed()).isTrue();

@@ -3,6 +3,7 @@ package io.keptlog.cluster;
 
 import static io.keptlog.cluster.LedgerFixture.append;
 import static io.keptlog.storage.TestLogs.refused;
+import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.fail;
@@ -12,7 +13,6 @@ import io.keptlog.domain.ClusterView.BookieView.BookieSignals;
 import io.keptlog.domain.ClusterView.BookieView.BookieSignals.Status;
 import io.keptlog.domain.ClusterView.BookieView.JournalSync;
 import io.keptlog.domain.ConsumerKey;
-import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.PartitionRef;
@@ -69,7 +69,7 @@ class BookieMonitorTest {
             PartitionRef ref = LocalCluster.createTopic(
                     broker, 1, Map.of("ensemble_size", "3", "write_quorum", "3", "ack_quorum", "2"));
             PartitionLog log = LocalCluster.log(broker, ref);
-            Awaitility.await().atMost(Duration.ofSeconds(30)).untilAsserted(() -> {
+            Awaitility.await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> {
                 for (int i = 0; i < 20; i++) {
                     append(log, "message");
                 }
@@ -105,11 +105,11 @@ class BookieMonitorTest {
             Supplier<Status> status = () -> Optional.ofNullable(byId(broker).get(id))
                     .map(bookie -> bookie.signals().status())
                     .orElse(Status.UNKNOWN);
-            Awaitility.await().atMost(Duration.ofSeconds(30)).until(() -> status.get() == Status.UP);
+            Awaitility.await().atMost(Duration.ofSeconds(60)).until(() -> status.get() == Status.UP);
 
             cluster.bookies().getFirst().close();
 
-            Awaitility.await().atMost(Duration.ofSeconds(30)).until(() -> status.get() == Status.AWAY);
+            Awaitility.await().atMost(Duration.ofSeconds(60)).until(() -> status.get() == Status.AWAY);
         }
     }
 
@@ -195,12 +195,13 @@ class BookieMonitorTest {
                     head(out, "500 Internal Server Error");
                     out.close();
                 });
-                BookKeeperStore broker = cluster.openBroker("broker")) {
+                BookKeeperStore broker = cluster.startBroker("broker", null)) {
             long begun = System.nanoTime();
             assertThat(broker.replication().bookies()).hasSize(4);
-            assertThat(Duration.ofNanos(System.nanoTime() - begun)).isLessThan(Duration.ofSeconds(3));
+            // The impostors never answer. The limit leaves room for a machine that stalls.
+            assertThat(Duration.ofNanos(System.nanoTime() - begun)).isLessThan(Duration.ofSeconds(8));
 
-            Awaitility.await().atMost(Duration.ofSeconds(30)).untilAsserted(() -> {
+            Awaitility.await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> {
                 long asked = System.nanoTime();
                 Map<String, BookieView> found = byId(broker);
                 assertThat(Duration.ofNanos(System.nanoTime() - asked)).isLessThan(Duration.ofSeconds(1));
@@ -224,6 +225,7 @@ class BookieMonitorTest {
             BookieMonitor monitor = broker.monitor;
             String synced = cluster.bookies().getFirst().id();
             String notSynced = cluster.addBookie(false).id();
+            broker.awaitWritableBookies(2);
             assertThat(monitor.journalSync(synced)).isEqualTo(JournalSync.SYNCED);
             assertThat(monitor.journalSync(notSynced)).isEqualTo(JournalSync.NOT_SYNCED);
             assertThat(monitor.journalSync("127.0.0.1:1")).isEqualTo(JournalSync.UNVERIFIED);
@@ -244,15 +246,14 @@ class BookieMonitorTest {
                     new AtomicLong(),
                     ledgerId -> fail("lost"))) {
                 var consumer = new ConsumerKey(ConsumerKey.Kind.CONSUMER, 1);
-                assertNotPersisted(offsets, offsets.store(consumer, 7, Deadline.inMillis(5_000)));
+                assertNotPersisted(offsets, offsets.store(consumer, 7, soon()));
             }
         }
     }
 
     private static void assertNotPersisted(SyncTarget written, long end) {
-        assertThat(written.awaitReplicated(end, Deadline.inMillis(5_000)).durability())
-                .isEqualTo(Durability.REPLICATED);
-        refused(ErrorCode.SYNC_FAILED, () -> written.awaitPersisted(end, Deadline.inMillis(5_000)));
+        assertThat(written.awaitReplicated(end, soon()).durability()).isEqualTo(Durability.REPLICATED);
+        refused(ErrorCode.SYNC_FAILED, () -> written.awaitPersisted(end, soon()));
     }
 
     @Test

@@ -34,6 +34,7 @@ class ClusterHttpTest {
         cluster = new LocalCluster(directory, 3);
         server = startBroker("broker");
         client = clientOf(server);
+        LocalCluster.awaitSyncedBookies(client, 3);
     }
 
     private static ConfigurableApplicationContext startBroker(String name) {
@@ -46,6 +47,7 @@ class ClusterHttpTest {
                         "--keptlog.cluster.metadata-uri=" + cluster.metadataUri(),
                         // Long enough for a machine that is busy with other tests.
                         "--keptlog.cluster.session-timeout=20s",
+                        "--keptlog.write-timeout=" + LocalCluster.WRITE_TIMEOUT_SECONDS + "s",
                         "--keptlog.cluster.broker-name=" + name);
     }
 
@@ -105,6 +107,7 @@ class ClusterHttpTest {
         client.produce(topic, 0, "old");
         try (ConfigurableApplicationContext second = startBroker("second")) {
             List<Client> both = List.of(client, clientOf(second));
+            LocalCluster.awaitSyncedBookies(both.getLast(), 3);
             String old = context(client, topic);
             for (Client one : both) {
                 assertThat(context(one, topic)).isEqualTo(old);

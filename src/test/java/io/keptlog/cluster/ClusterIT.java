@@ -55,6 +55,8 @@ class ClusterIT {
         cluster = new ClusterProcesses(directory, 4, 2, "--broker-arg=--keptlog.write-timeout=20s");
         first = cluster.brokers.getFirst();
         second = cluster.brokers.getLast();
+        // The first answer is slow, and a test measures a later one.
+        first.get("/actuator/prometheus").expect(200);
     }
 
     @AfterAll
@@ -214,6 +216,7 @@ class ClusterIT {
     @Order(5)
     void withTooFewBookiesOpenLedgersContinueAndNewOnesAreRefusedWithTheNumbers() throws Exception {
         // Three bookies are left. With E = 3 and Qa = 2, the open ledger continues on two of them.
+        awaitWritableBookies(3);
         String few = cluster.createTopic("few", POLICY, 1, "persisted");
         var payloads = new ArrayList<String>();
         for (int i = 0; i < 20; i++) {
@@ -223,11 +226,7 @@ class ClusterIT {
         for (int i = 0; i < 200; i++) {
             produce(payloads, few, "during" + i);
         }
-        // A killed bookie is listed until its session ends.
-        Awaitility.await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> assertThat(
-                        first.get("/bookies").json())
-                .filteredOn(bookie -> bookie.get("writable").asBoolean())
-                .hasSize(2));
+        awaitWritableBookies(2);
         // A new partition needs a new ledger.
         String none = cluster.createTopic("none", POLICY, 1, "persisted");
         Awaitility.await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> assertThat(
@@ -243,6 +242,16 @@ class ClusterIT {
             assertThat(second.readAll(few, 0)).isEqualTo(payloads);
             ownerKilledUnderLoad();
             assertThat(back.isAlive()).isTrue();
+        }
+    }
+
+    /** A killed bookie is listed until its session ends, and a new ledger may be placed on it meanwhile. */
+    private static void awaitWritableBookies(int count) {
+        for (Client broker : cluster.brokers) {
+            Awaitility.await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> assertThat(
+                            broker.get("/bookies").json())
+                    .filteredOn(bookie -> bookie.get("writable").asBoolean())
+                    .hasSize(count));
         }
     }
 

@@ -59,6 +59,7 @@ public final class ClusterProcesses implements AutoCloseable {
                 brokers.add(new Client(process.group(3)));
             }
         }
+        brokers.forEach(broker -> LocalCluster.awaitSyncedBookies(broker, bookieCount));
     }
 
     private static ServerProcess start(int heapMegabytes, List<String> arguments, Path log) {

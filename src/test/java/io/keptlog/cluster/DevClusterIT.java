@@ -17,10 +17,13 @@ import org.junit.jupiter.api.io.TempDir;
 /** The command {@code dev-cluster} itself. */
 @Tag("long")
 class DevClusterIT {
+    private static final String PATIENT =
+            "--broker-arg=--keptlog.write-timeout=" + LocalCluster.WRITE_TIMEOUT_SECONDS + "s";
+
     @Test
     void itsBookiesListenOnOneAddressAndItsMessagesSurviveARestart(@TempDir Path directory) throws IOException {
         String topic;
-        try (var cluster = new ClusterProcesses(directory, 2, 1)) {
+        try (var cluster = new ClusterProcesses(directory, 2, 1, PATIENT)) {
             topic = cluster.createTopic("s", Map.of(), 1, "persisted");
             cluster.brokers.getFirst().produce(topic, 0, "kept");
 
@@ -30,7 +33,7 @@ class DevClusterIT {
                         .isInstanceOf(IOException.class);
             }
         }
-        try (var cluster = new ClusterProcesses(directory, 2, 1)) {
+        try (var cluster = new ClusterProcesses(directory, 2, 1, PATIENT)) {
             Client broker = cluster.brokers.getFirst();
             assertThat(broker.readAll(topic, 0)).containsExactly("kept");
         }

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster;
 
+import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.keptlog.cluster.ClusterSettings.RackPolicy;
-import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ClusterView.BookieView.JournalSync;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
@@ -19,6 +20,7 @@ import io.keptlog.domain.message.Slice.RecordRun;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.TestBatches;
+import io.keptlog.system.harness.Await;
 import java.lang.foreign.ValueLayout;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
@@ -26,15 +28,20 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Stream;
+import org.apache.bookkeeper.client.BKException;
 import org.apache.pulsar.metadata.api.extended.MetadataStoreExtended;
-import org.awaitility.Awaitility;
 
 /** One broker's client against a local cluster, and small messages. */
 final class LedgerFixture implements AutoCloseable {
+    /** Longer than a busy machine stalls, and shorter than the managed ledger's own time-out. */
+    private static final int ADD_TIMEOUT_SECONDS = 8;
+
     final ClusterMetadata metadata;
     final LedgerClient client;
     final BookieMonitor monitor;
@@ -45,10 +52,11 @@ final class LedgerFixture implements AutoCloseable {
     }
 
     LedgerFixture(LocalCluster cluster, RackPolicy racks) throws Exception {
-        metadata = new ClusterMetadata(cluster.metadataUri(), 10_000);
-        client = new LedgerClient(metadata, cluster.bookKeeperUri(), 3, racks, null);
+        metadata = new ClusterMetadata(cluster.metadataUri(), 20_000);
+        client = new LedgerClient(metadata, cluster.bookKeeperUri(), ADD_TIMEOUT_SECONDS, racks, null);
         monitor = new BookieMonitor(client, Runnable::run);
         storage = storage(ReadMemory.of(64 << 20));
+        awaitJournalSync();
     }
 
     /** The metadata store behind a bad connection: the answer to each write below a path is lost, and the client repeats the request. */
@@ -122,13 +130,34 @@ final class LedgerFixture implements AutoCloseable {
         List<byte[]> records = Stream.of(payloads)
                 .map(payload -> TestBatches.record(1, payload.getBytes(StandardCharsets.UTF_8)))
                 .toList();
-        return log.append(TestBatches.batch(records), Deadline.inMillis(10_000));
+        return log.append(TestBatches.batch(records), soon());
     }
 
+    /** Also waits for BookKeeper's placement, which learns of bookies from a watch of its own. */
     void awaitWritableBookies(int count) {
-        Awaitility.await()
-                .atMost(Duration.ofSeconds(40))
-                .until(() -> client.bookies().writable(Deadline.inMillis(5_000)).size() == count);
+        Await.until(
+                count + " writable bookies",
+                Duration.ofMinutes(1),
+                () -> client.bookies().writable(soon()).size() == count && canPlace(count) && !canPlace(count + 1));
+        awaitJournalSync();
+    }
+
+    private boolean canPlace(int ensembleSize) {
+        try {
+            client.context().getPlacementPolicy().newEnsemble(ensembleSize, 1, 1, Map.of(), new HashSet<>());
+            return true;
+        } catch (BKException.BKNotEnoughBookiesException e) {
+            return false;
+        }
+    }
+
+    /** If a bookie's first answer about its journal is late, persisted messages are refused for some seconds. */
+    private void awaitJournalSync() {
+        Await.until(
+                "all bookies have said whether they sync",
+                Duration.ofMinutes(1),
+                () -> client.bookies().writable(soon()).stream()
+                        .allMatch(bookie -> monitor.journalSync(bookie) != JournalSync.UNVERIFIED));
     }
 
     /** Every payload from the offset on, read in small steps. */

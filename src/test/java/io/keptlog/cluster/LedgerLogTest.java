@@ -4,6 +4,7 @@ package io.keptlog.cluster;
 import static io.keptlog.cluster.LedgerFixture.append;
 import static io.keptlog.cluster.LedgerFixture.readAll;
 import static io.keptlog.storage.TestLogs.refused;
+import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
@@ -23,9 +24,11 @@ import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.TestBatches;
+import io.keptlog.system.harness.Await;
 import java.math.BigInteger;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Executors;
@@ -72,23 +75,17 @@ class LedgerLogTest {
                 expected.addAll(List.of("a" + i, "b" + i, "c" + i));
             }
             assertThat(readAll(log, 0)).isEqualTo(expected);
-            Evidence evidence = log.syncTarget().awaitPersisted(90, Deadline.inMillis(1000));
+            Evidence evidence = log.syncTarget().awaitPersisted(90, soon());
             assertThat(evidence.storedIn()).isEqualTo(Evidence.StoredIn.ACK_QUORUM);
             assertThat(evidence.copies()).isEqualTo(2);
             assertThat(evidence.entryId()).isEqualTo(29);
-            assertThat(log.syncTarget()
-                            .awaitPersisted(31, Deadline.inMillis(1000))
-                            .entryId())
-                    .isEqualTo(10);
+            assertThat(log.syncTarget().awaitPersisted(31, soon()).entryId()).isEqualTo(10);
         }
         try (LedgerLog log = broker.reopen(spec, POLICY)) {
             assertThat(readAll(log, 0)).isEqualTo(expected);
             assertThat(readAll(log, 44)).isEqualTo(expected.subList(44, 90));
             assertThat(append(log, "next").baseOffset()).isEqualTo(90);
-            assertThat(log.syncTarget()
-                            .awaitPersisted(31, Deadline.inMillis(1000))
-                            .entryId())
-                    .isEqualTo(10);
+            assertThat(log.syncTarget().awaitPersisted(31, soon()).entryId()).isEqualTo(10);
         }
     }
 
@@ -102,10 +99,13 @@ class LedgerLogTest {
                     append(log, "r" + roll + "." + i);
                     expected.add("r" + roll + "." + i);
                 }
+                Long ended = log.openLedger();
                 log.endLedger();
+                // The library creates it in the background, and the ended one counts as sealed only then.
+                Await.until("the next ledger", Duration.ofMinutes(1), () -> log.openLedger() > ended);
             }
             assertThat(log.status().segments()).isEqualTo(4);
-            assertThat(log.sealedSegments()).extracting(s -> s.endOffset()).containsExactly(5L, 10L, 15L);
+            assertThat(log.sealedSegments()).extracting(s -> s.endOffset()).containsExactly(5L, 10L, 15L, 20L);
             assertThat(readAll(log, 0)).isEqualTo(expected);
         }
         try (LedgerLog log = broker.reopen(spec, POLICY)) {
@@ -147,14 +147,8 @@ class LedgerLogTest {
             log.maintain(wider);
             append(log, "after");
             assertThat(log.ledgers()).extracting(LedgerReplication::policy).containsExactly(POLICY, wider);
-            assertThat(log.syncTarget()
-                            .awaitPersisted(2, Deadline.inMillis(1000))
-                            .copies())
-                    .isEqualTo(1);
-            assertThat(log.syncTarget()
-                            .awaitPersisted(1, Deadline.inMillis(1000))
-                            .copies())
-                    .isEqualTo(2);
+            assertThat(log.syncTarget().awaitPersisted(2, soon()).copies()).isEqualTo(1);
+            assertThat(log.syncTarget().awaitPersisted(1, soon()).copies()).isEqualTo(2);
         }
     }
 
@@ -252,9 +246,7 @@ class LedgerLogTest {
             append(log, "first");
             broker.client.deleteLedger(log.ledgers().getLast().ledgerId()).get();
             long end = append(log, "second").endOffset();
-            assertThat(log.syncTarget()
-                            .awaitPersisted(end, Deadline.inMillis(2_000))
-                            .durability())
+            assertThat(log.syncTarget().awaitPersisted(end, soon()).durability())
                     .isEqualTo(Durability.PERSISTED);
         }
     }
@@ -267,8 +259,8 @@ class LedgerLogTest {
             append(log, "stored");
             var same = broker.client
                     .managedLedgers()
-                    .open(PartitionStorage.name(spec), ManagedLedgers.config(POLICY, false), Deadline.inMillis(5_000));
-            ManagedLedgers.close(same, Deadline.inMillis(5_000));
+                    .open(PartitionStorage.name(spec), ManagedLedgers.config(POLICY, false), soon());
+            ManagedLedgers.close(same, soon());
             log.maintain(POLICY);
             assertThat(log.lost()).isTrue();
             refused(ErrorCode.NOT_PRIMARY, () -> append(log, "refused"));
@@ -285,10 +277,6 @@ class LedgerLogTest {
             records.add(TestBatches.record(1 + sequence + i, ("s" + (sequence + i)).getBytes(StandardCharsets.UTF_8)));
         }
         return TestBatches.stamped(sequence, records);
-    }
-
-    private static Deadline soon() {
-        return Deadline.inMillis(10_000);
     }
 
     @Test

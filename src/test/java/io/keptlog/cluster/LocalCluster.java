@@ -5,7 +5,7 @@ import io.keptlog.cluster.ClusterSettings.PeerEndpoint;
 import io.keptlog.cluster.ClusterSettings.RackPolicy;
 import io.keptlog.cluster.dev.LocalBookie;
 import io.keptlog.cluster.dev.LocalZooKeeper;
-import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ClusterView.BookieView.JournalSync;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionRef;
@@ -18,6 +18,8 @@ import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions.Compression;
 import io.keptlog.storage.PartitionLog;
+import io.keptlog.system.harness.Await;
+import io.keptlog.system.harness.Client;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -25,6 +27,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
 import java.util.stream.IntStream;
 import javax.net.ssl.SSLContext;
 import org.awaitility.Awaitility;
@@ -33,6 +37,9 @@ import org.jspecify.annotations.Nullable;
 /** ZooKeeper, bookies and brokers inside the test's JVM. */
 public final class LocalCluster implements AutoCloseable {
     static final LogOptions PERSISTED = new LogOptions(1 << 20, Durability.PERSISTED, 1000, 1 << 20, false);
+
+    /** A bookie gets three fifths of this for an add, which is longer than a busy machine stalls. */
+    static final int WRITE_TIMEOUT_SECONDS = 12;
 
     private static final String HOST = "127.0.0.1";
 
@@ -88,6 +95,40 @@ public final class LocalCluster implements AutoCloseable {
 
     /** @param tls for the connections to bookies; null = not encrypted */
     BookKeeperStore openBroker(String name, @Nullable SSLContext tls) {
+        BookKeeperStore broker = startBroker(name, tls);
+        // If a bookie's first answer about its journal is late, persisted messages are refused for some seconds.
+        Await.until(
+                "all bookies have said whether they sync",
+                Duration.ofMinutes(1),
+                () -> broker.replication().bookies().stream()
+                        .noneMatch(b -> b.writable() && b.journalSync() == JournalSync.UNVERIFIED));
+        return broker;
+    }
+
+    /** Waits until a broker accepts persisted messages for each of the bookies. */
+    public static void awaitSyncedBookies(Client broker, int count) {
+        Await.until(
+                count + " bookies are known to sync",
+                Duration.ofMinutes(1),
+                () -> broker.get("/bookies")
+                                .json()
+                                .valueStream()
+                                .filter(b -> b.path("journal_sync").asString("").equals("synced"))
+                                .count()
+                        == count);
+    }
+
+    /** Until then, they may disagree about which of them should own a partition. */
+    static void awaitEachOther(BookKeeperStore first, BookKeeperStore second) {
+        Await.until(
+                "the brokers know each other",
+                Duration.ofMinutes(1),
+                () -> first.replication().brokers().size() == 2
+                        && second.replication().brokers().size() == 2);
+    }
+
+    /** As {@link #openBroker}, but does not wait for any bookie. */
+    BookKeeperStore startBroker(String name, @Nullable SSLContext tls) {
         BookKeeperStore broker = BookKeeperStore.open(
                 new ClusterSettings(
                         metadataUri(),
@@ -99,7 +140,7 @@ public final class LocalCluster implements AutoCloseable {
                         QuorumPolicy.DEFAULT,
                         // Long enough for a machine that is busy with other tests.
                         Duration.ofSeconds(20),
-                        Duration.ofMillis(Limits.WRITE_TIMEOUT_DEFAULT_MILLIS),
+                        Duration.ofSeconds(WRITE_TIMEOUT_SECONDS),
                         Limits.LEDGER_PENDING_DEFAULT_BYTES,
                         Limits.DEPTH_AUDIT_DEFAULT_BYTES,
                         RackPolicy.DEFAULT),
@@ -163,15 +204,11 @@ public final class LocalCluster implements AutoCloseable {
 
     /** Waits until the broker knows the partition, which another one may have created. */
     static PartitionLog log(BookKeeperStore broker, PartitionRef ref) {
-        var deadline = Deadline.inMillis(5_000);
-        while (!deadline.passed()) {
-            PartitionLog found = broker.logs().find(ref);
-            if (found != null) {
-                return found;
-            }
-            Thread.onSpinWait();
-        }
-        throw new AssertionError("the broker does not know partition " + ref);
+        Await.until(
+                "the broker knows partition " + ref,
+                Duration.ofMinutes(1),
+                () -> broker.logs().find(ref) != null);
+        return broker.logs().find(ref);
     }
 
     static PartitionLog log(BookKeeperStore broker, PartitionRef topic, int partition) {
@@ -180,7 +217,13 @@ public final class LocalCluster implements AutoCloseable {
 
     @Override
     public void close() {
-        bookies.forEach(LocalBookie::close);
+        // A bookie that stops mostly waits.
+        try (var threads = Executors.newCachedThreadPool()) {
+            bookies.stream()
+                    .map(bookie -> CompletableFuture.runAsync(bookie::close, threads))
+                    .toList()
+                    .forEach(CompletableFuture::join);
+        }
         zooKeeper.close();
     }
 }

@@ -6,13 +6,13 @@ import static io.keptlog.cluster.LedgerFixture.readAll;
 import static io.keptlog.cluster.LocalCluster.createTopic;
 import static io.keptlog.cluster.LocalCluster.log;
 import static io.keptlog.storage.TestLogs.refused;
+import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.keptlog.cluster.dev.LocalBookie;
 import io.keptlog.domain.ClusterView.PartitionReplication;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
-import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
@@ -50,6 +50,7 @@ class LostBookiesTest {
                 fill(log, expected, "before", 5);
                 cluster.bookies().getFirst().close();
                 first.awaitWritableBookies(2);
+                second.awaitWritableBookies(2);
                 fill(log, expected, "during", 20);
                 log.endLedger();
                 log.maintain(policy);
@@ -112,7 +113,7 @@ class LostBookiesTest {
             try (var admin = new LedgerFixture(cluster)) {
                 admin.metadata.delete("/managed-ledgers/" + PartitionStorage.name(listGone));
                 long ledger = admin.client
-                        .storedLedgers(PartitionStorage.name(ledgerGone), Deadline.inMillis(5_000))
+                        .storedLedgers(PartitionStorage.name(ledgerGone), soon())
                         .getFirst()
                         .ledgerId();
                 admin.client.deleteLedger(ledger).get();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster;
 
+import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.fail;
@@ -83,6 +84,7 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
 
     @Override
     protected OffsetStore reopened() {
+        store.awaitConfirmed();
         // The former owner stays open, because it does not know that it was replaced.
         store = new Ledgers();
         return store;
@@ -100,11 +102,10 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
                     broker.monitor,
                     new AtomicLong(),
                     ledgerId -> fail("lost"))) {
-                assertThat(ledger.get(consumer, Deadline.inMillis(5_000)).orElse(0))
-                        .isEqualTo(owner);
-                ledger.store(consumer, owner + 1, Deadline.inMillis(5_000));
+                assertThat(ledger.get(consumer, soon()).orElse(0)).isEqualTo(owner);
+                ledger.store(consumer, owner + 1, soon());
                 // The next owner finds only what is confirmed.
-                assertThat(ledger.get(consumer, Deadline.inMillis(5_000))).hasValue(owner + 1);
+                assertThat(ledger.get(consumer, soon())).hasValue(owner + 1);
             }
         }
     }
@@ -146,14 +147,14 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
     void aWriteThatStartsAfterItsDeadlineIsRefused() {
         try (var ledger = open("too-late", new AtomicLong())) {
             var consumer = new ConsumerKey(ConsumerKey.Kind.CONSUMER, 1);
-            ledger.store(consumer, 7, Deadline.inMillis(5_000));
+            ledger.store(consumer, 7, soon());
             Deadline over = Deadline.inMillis(0);
             for (ThrowingCallable late : List.<ThrowingCallable>of(
                     () -> ledger.store(consumer, 3, over), () -> ledger.delete(consumer, over))) {
                 assertThatThrownBy(late).isInstanceOfSatisfying(KeptlogException.class, e -> assertThat(e.code())
                         .isEqualTo(ErrorCode.TRANSIENT_NOT_ACCEPTED));
             }
-            assertThat(ledger.get(consumer, Deadline.inMillis(5_000))).hasValue(7);
+            assertThat(ledger.get(consumer, soon())).hasValue(7);
         }
     }
 
@@ -173,23 +174,23 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
 
         @Override
         public OptionalLong get(PartitionSpec partition, ConsumerKey consumer) {
-            return of(partition).get(consumer, Deadline.inMillis(5_000));
+            return of(partition).get(consumer, soon());
         }
 
         @Override
         public long store(PartitionSpec partition, ConsumerKey consumer, long offset) {
-            return confirmed(partition, of(partition).store(consumer, offset, Deadline.inMillis(5_000)));
+            return of(partition).store(consumer, offset, soon());
         }
 
         @Override
         public long delete(PartitionSpec partition, ConsumerKey consumer) {
-            return confirmed(partition, of(partition).delete(consumer, Deadline.inMillis(5_000)));
+            return of(partition).delete(consumer, soon());
         }
 
         /** The contract opens the store again right after a write, and a new owner may miss unconfirmed writes. */
-        private long confirmed(PartitionSpec partition, long number) {
-            of(partition).awaitPersisted(number, Deadline.inMillis(30_000));
-            return number;
+        synchronized void awaitConfirmed() {
+            // A list waits for all changes before it.
+            open.values().forEach(ledger -> ledger.list(soon()));
         }
 
         @Override
@@ -218,7 +219,7 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
 
         @Override
         public List<ConsumerOffset> list(PartitionSpec partition) {
-            return of(partition).list(Deadline.inMillis(5_000));
+            return of(partition).list(soon());
         }
 
         @Override

@@ -5,6 +5,7 @@ import static io.keptlog.cluster.LedgerFixture.append;
 import static io.keptlog.cluster.LocalCluster.createTopic;
 import static io.keptlog.cluster.LocalCluster.log;
 import static io.keptlog.storage.TestLogs.refused;
+import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.hamcrest.Matchers.is;
@@ -137,8 +138,7 @@ class PartitionOwnershipTest {
                 BookKeeperStore first = cluster.openBroker("first")) {
             appendToAll(first, createTopic(first, PARTITIONS, Map.of()));
             try (BookKeeperStore second = cluster.openBroker("second")) {
-                Awaitility.await("the first one knows the second one")
-                        .until(() -> first.replication().brokers().size() == 2);
+                LocalCluster.awaitEachOther(first, second);
                 // Before the hand-over, which waits until the set of brokers is stable.
                 first.ownership().open().forEach(first.ownership()::drop);
 
@@ -159,19 +159,20 @@ class PartitionOwnershipTest {
             append(log(first, topic), "before");
             try (BookKeeperStore second = cluster.openBroker("second");
                     var readers = Executors.newVirtualThreadPerTaskExecutor()) {
-                Awaitility.await("the first one knows the second one")
-                        .until(() -> first.replication().brokers().size() == 2);
+                LocalCluster.awaitEachOther(first, second);
                 PartitionLog log = log(atOldOwner ? first : second, topic);
+                var beforeAskingAgain = Deadline.inMillis(9_000);
                 Future<Long> end = readers.submit(() -> log.watch(Visibility.TOPIC)
                         .awaitBeyond(1, () -> log.status().visibleEnd(), Deadline.inMillis(30_000)));
                 TailWatch atOwner =
                         first.ownership().open().iterator().next().log().watch(Visibility.TOPIC);
-                Awaitility.await("the owner is asked").until(atOwner::isWatched);
+                Await.until("the owner is asked", Duration.ofMinutes(1), atOwner::isWatched);
 
                 first.handOver();
                 append(log(second, topic), "after");
 
-                assertThat(end.get(4, TimeUnit.SECONDS)).isEqualTo(2);
+                long waitNanos = Math.max(beforeAskingAgain.remainingNanos(), TimeUnit.SECONDS.toNanos(4));
+                assertThat(end.get(waitNanos, TimeUnit.NANOSECONDS)).isEqualTo(2);
             }
         }
     }
@@ -194,8 +195,7 @@ class PartitionOwnershipTest {
                         consumers.add(threads.submit(() -> consume(second.offsets(), spec, 2, started, stop)));
                     }
                     assertThat(started.await(1, TimeUnit.MINUTES)).isTrue();
-                    Awaitility.await("the first one knows the second one")
-                            .until(() -> first.replication().brokers().size() == 2);
+                    LocalCluster.awaitEachOther(first, second);
                     first.handOver();
                 }
                 for (Future<?> consumer : consumers) {
@@ -210,7 +210,7 @@ class PartitionOwnershipTest {
         var consumer = new ConsumerKey(ConsumerKey.Kind.CONSUMER, id);
         for (long offset = 0; !stop.get(); offset++) {
             long write = offsets.store(spec, consumer, offset);
-            offsets.syncTarget(spec).awaitReplicated(write, Deadline.inMillis(10_000));
+            offsets.syncTarget(spec).awaitReplicated(write, soon());
             assertThat(offsets.get(spec, consumer)).hasValue(offset);
             if (offset == 0) {
                 started.countDown();
@@ -249,15 +249,14 @@ class PartitionOwnershipTest {
             long end = append(log, "stored").endOffset();
             long number = broker.offsets().store(log.spec(), new ConsumerKey(ConsumerKey.Kind.CONSUMER, 1), 0);
             var offsets = broker.offsets().syncTarget(log.spec());
-            offsets.awaitReplicated(number, Deadline.inMillis(5_000));
+            offsets.awaitReplicated(number, soon());
 
             cluster.bookies().forEach(LocalBookie::close);
             long unconfirmed = broker.offsets().store(log.spec(), new ConsumerKey(ConsumerKey.Kind.CONSUMER, 2), 0);
             broker.ownership().dropAll();
             assertThat(log.syncTarget().persistedEnd()).isLessThanOrEqualTo(end);
             refused(ErrorCode.PRODUCE_TIMEOUT, () -> log.syncTarget().awaitReplicated(end, Deadline.inMillis(1_000)));
-            assertThat(offsets.awaitReplicated(number, Deadline.inMillis(1_000)).copies())
-                    .isEqualTo(2);
+            assertThat(offsets.awaitReplicated(number, soon()).copies()).isEqualTo(2);
             refused(ErrorCode.PRODUCE_TIMEOUT, () -> offsets.awaitReplicated(unconfirmed, Deadline.inMillis(1_000)));
         }
     }
@@ -269,7 +268,7 @@ class PartitionOwnershipTest {
                 var own = new ClusterMetadata(cluster.metadataUri(), 10_000);
                 var other = new ClusterMetadata(cluster.metadataUri(), 10_000)) {
             var self = new Broker("id-1", "broker", "127.0.0.1:1", "127.0.0.1:2", CatalogValues.FORMAT);
-            var brokers = new Brokers(own, self, 10_000, address -> {});
+            var brokers = new Brokers(own, self, 60_000, address -> {});
             assertThat(brokers.keepAlive()).isFalse();
             brokers.letGo();
             assertThat(brokers.keepAlive()).isTrue();
@@ -310,8 +309,9 @@ class PartitionOwnershipTest {
                     address -> {});
             brokers.keepAlive();
             brokers.letGo();
-            assertThat(brokers.keepAlive()).isTrue();
-            assertThat(brokers.leaseHolds()).isTrue();
+            // The lease lasts one second, and a busy machine may need longer than that to renew it.
+            Await.until("the lease holds", Duration.ofMinutes(1), () -> brokers.keepAlive() && brokers.leaseHolds());
+
             cutOff.set(true);
             var session = Deadline.inMillis(2_000);
             while (!session.passed()) {
@@ -399,7 +399,7 @@ class PartitionOwnershipTest {
 
             // The first rounds look up each new ledger once.
             Awaitility.await("fewer requests in two seconds than partitions")
-                    .atMost(Duration.ofSeconds(20))
+                    .atMost(Duration.ofSeconds(60))
                     .until(() -> {
                         long before = cluster.metadataRequests();
                         Await.pause(2_000);

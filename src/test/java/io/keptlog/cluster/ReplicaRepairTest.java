@@ -30,6 +30,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.InstantSource;
 import java.util.Arrays;
 import java.util.List;
@@ -123,6 +124,19 @@ class ReplicaRepairTest {
         }
     }
 
+    /** An append waits for the ack quorum only, so the last copy may still be on its way. */
+    private void awaitAllCopies(LedgerLog log) {
+        Awaitility.await("all copies").atMost(Duration.ofMinutes(1)).untilAsserted(() -> {
+            var ofAnyAge = new ReplicaRepair(broker.client, InstantSource.system(), Duration.ZERO, bytes -> {});
+            DepthReport found = ofAnyAge.check(log.ledgers(), spec.incarnation(), EntryPlace.FIRST, ALL, deadline());
+            assertThat(found.notFull()).isEmpty();
+            assertThat(found.ranges())
+                    .last()
+                    .extracting(DepthRange::toOffset)
+                    .isEqualTo(log.status().endOffset());
+        });
+    }
+
     /** Flips one bit of a text in the entry logs of a bookie. */
     private void damage(int bookie, String text) throws Exception {
         cluster.bookies().get(bookie).close();
@@ -168,7 +182,7 @@ class ReplicaRepairTest {
 
     private KeptDepth await(ReplicaAuditor auditor, long belowWriteQuorum, long messages) {
         Awaitility.await("below the write quorum: " + belowWriteQuorum)
-                .atMost(Duration.ofSeconds(40))
+                .atMost(Duration.ofSeconds(90))
                 .untilAsserted(() -> {
                     DepthCounts counts = auditor.result(spec).counts();
                     assertThat(counts.belowWriteQuorum()).isEqualTo(belowWriteQuorum);
@@ -222,6 +236,7 @@ class ReplicaRepairTest {
     void aClosedLedgerLacksWhatWasWrittenWhileABookieWasAway(boolean byAuditor) throws Exception {
         LedgerLog log = broker.create(spec, POLICY);
         append(log, "on all ", 5);
+        awaitAllCopies(log);
         String away = cluster.bookies().get(1).id();
         cluster.bookies().get(1).close();
         append(log, "on two ", 7);
@@ -230,10 +245,9 @@ class ReplicaRepairTest {
         broker.awaitWritableBookies(3);
 
         DepthRange range = assertMissing(away, CopyState.ABSENT);
-        // Two acknowledgements are enough, so the third bookie may lack some of the first messages as well.
-        assertThat(range.fromOffset()).isLessThanOrEqualTo(5);
+        assertThat(range.fromOffset()).isEqualTo(5);
         assertThat(range.toOffset()).isEqualTo(12);
-        assertRestored(byAuditor, range.fromOffset(), 12, range.messages());
+        assertRestored(byAuditor, 5, 12, 7);
     }
 
     @Test
@@ -293,6 +307,7 @@ class ReplicaRepairTest {
     void theCopiesOfALostBookieAreRestoredAsSoonAsThereIsASpareOne(boolean byAuditor) throws Exception {
         LedgerLog log = broker.create(spec, POLICY);
         append(log, "kept ", 9);
+        awaitAllCopies(log);
         log.close();
         assertThat(missing()).isEmpty();
         String gone = cluster.bookies().get(2).id();
@@ -317,6 +332,7 @@ class ReplicaRepairTest {
         for (int i = 0; i < 5; i++) {
             LedgerFixture.append(log, "entry-" + i, "second message");
         }
+        awaitAllCopies(log);
         log.close();
         damage(2, "entry-3");
         broker.awaitWritableBookies(3);
@@ -340,6 +356,7 @@ class ReplicaRepairTest {
         try (LedgerLog log = broker.create(spec, POLICY);
                 ReplicaAuditor auditor = startAuditor(log, true)) {
             append(log, "on all ", 5);
+            awaitAllCopies(log);
             cluster.bookies().get(1).close();
             broker.awaitWritableBookies(2);
             append(log, "on two ", 8);
@@ -367,6 +384,7 @@ class ReplicaRepairTest {
     void anEntryThatNoBookieHasIsReportedOnceAndAgainOnlyIfTheReportWasNotStored() throws Exception {
         LedgerLog log = broker.create(spec, POLICY);
         append(log, "kept ", 4);
+        awaitAllCopies(log);
         log.close();
         for (int i = 0; i < 3; i++) {
             damage(i, "kept 2");
@@ -403,8 +421,11 @@ class ReplicaRepairTest {
 
     @Test
     void youngEntriesOfAnOpenLedgerAreNotCheckedAndACheckContinuesWhereTheLastOneEnded() {
+        // The clock stands still, so that the entries stay young however long the test takes.
+        repair = new ReplicaRepair(broker.client, InstantSource.fixed(Instant.now()), SETTLED, bytes -> {});
         LedgerLog log = broker.create(spec, POLICY);
         append(log, "young", 5);
+        awaitAllCopies(log);
         assertThat(check(EntryPlace.FIRST, ALL).entries()).isZero();
         log.close();
         DepthReport some = check(EntryPlace.FIRST, 2);

@@ -67,12 +67,14 @@ class SlowBookieIT {
     }
 
     @Test
+    @Order(2)
     void aFrozenBookieOfThreeFillsOnlyTheBudgetAndWritesContinueAfterwards() throws Exception {
         freezeOne("three", Map.of("ensemble_size", "3", "write_quorum", "3", "ack_quorum", "2"));
     }
 
     /** A Pulsar broker ran out of memory in this case: https://github.com/apache/pulsar/issues/14861. */
     @Test
+    @Order(3)
     void aFrozenBookieOfTwoFillsOnlyTheBudget() throws Exception {
         freezeOne("two", Map.of("ensemble_size", "2", "write_quorum", "2", "ack_quorum", "1"));
     }
@@ -84,7 +86,7 @@ class SlowBookieIT {
     void aBookieWithAVerySlowDiskIsReplaced() {
         Strace.assume();
         String topic = cluster.createTopic("slow", Map.of(), 1, "replicated");
-        String bookie = firstBookieOf(topic);
+        String bookie = ensembleOf(topic).getFirst();
         String[] slowSyncs = {"-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:delay_enter=1200000"};
         try (Strace strace = Strace.attach(cluster.pids.get(nameOf(bookie)), directory, slowSyncs)) {
             long began = System.nanoTime();
@@ -99,11 +101,19 @@ class SlowBookieIT {
         }
     }
 
-    private static String firstBookieOf(String topic) {
+    /** Writes the first message, and returns the bookies of the ledger that takes the next one. */
+    private static List<String> ensembleOf(String topic) {
         Awaitility.await("all bookies are registered")
                 .atMost(Duration.ofSeconds(90))
                 .until(() -> broker.tryProduce(topic, 0, List.of("first")).status() == 201);
-        return broker.get(topic + "/partitions/0/replication").text("/ledgers/0/ensembles/0/bookies/0");
+        JsonNode ledgers = broker.get(topic + "/partitions/0/replication").at("/ledgers");
+        JsonNode ensembles = ledgers.get(ledgers.size() - 1).get("ensembles");
+        return ensembles
+                .get(ensembles.size() - 1)
+                .get("bookies")
+                .valueStream()
+                .map(JsonNode::asString)
+                .toList();
     }
 
     private static String nameOf(String bookie) {
@@ -167,16 +177,16 @@ class SlowBookieIT {
 
     private static void freezeOne(String stream, Map<String, String> policy) throws Exception {
         String topic = cluster.createTopic(stream, policy, 1, "replicated");
-        String bookie = firstBookieOf(topic);
+        Beside beside = topicWithoutOneOf(ensembleOf(topic), stream);
+        String bookie = beside.unusedBookies().getFirst();
         String name = nameOf(bookie);
-        String other = topicWithout(bookie, stream);
         try (var load = new Load(topic)) {
             awaitStored(load, 400);
             long before = residentBytes();
             cluster.signal(name, "STOP");
             List<Long> during;
             try {
-                during = watch(bookie, other);
+                during = watch(bookie, beside.topic());
             } finally {
                 cluster.signal(name, "CONT");
             }
@@ -208,13 +218,15 @@ class SlowBookieIT {
         }
     }
 
+    private record Beside(String topic, List<String> unusedBookies) {}
+
     /**
-     * A topic of another stream whose messages are on the other two bookies. Right after another test, there is none: new ledgers avoid a bookie that has failed for half a
-     * minute.
+     * A topic of another stream that does not use all of these bookies. For two bookies, there may be none right after another test: new ledgers avoid a bookie that has
+     * failed for half a minute.
      */
-    private static String topicWithout(String bookie, String stream) {
+    private static Beside topicWithoutOneOf(List<String> bookies, String stream) {
         var number = new AtomicInteger();
-        return Awaitility.await("a ledger on the other two bookies")
+        return Awaitility.await("a ledger on other bookies")
                 .atMost(Duration.ofSeconds(90))
                 .pollInterval(Duration.ofMillis(500))
                 .until(
@@ -224,14 +236,11 @@ class SlowBookieIT {
                                     Map.of("ensemble_size", "2", "write_quorum", "2", "ack_quorum", "2"),
                                     1,
                                     "replicated");
-                            assertThat(broker.tryProduce(topic, 0, List.of("first"))
-                                            .status())
-                                    .isEqualTo(201);
-                            return topic;
+                            var unused = new ArrayList<>(bookies);
+                            unused.removeAll(ensembleOf(topic));
+                            return new Beside(topic, unused);
                         },
-                        topic -> !broker.get(topic + "/partitions/0/replication")
-                                .text()
-                                .contains(bookie));
+                        beside -> !beside.unusedBookies().isEmpty());
     }
 
     /**
@@ -275,14 +284,11 @@ class SlowBookieIT {
     }
 
     private static void awaitNobodyRefused(Load load) {
-        Awaitility.await()
-                .atMost(Duration.ofSeconds(60))
-                .pollInterval(Duration.ofSeconds(2))
-                .until(() -> {
-                    int before = load.busy.get();
-                    Thread.sleep(2_000);
-                    return load.busy.get() == before;
-                });
+        Awaitility.await().atMost(Duration.ofSeconds(60)).until(() -> {
+            int before = load.busy.get();
+            Thread.sleep(2_000);
+            return load.busy.get() == before;
+        });
     }
 
     private static long residentBytes() throws Exception {

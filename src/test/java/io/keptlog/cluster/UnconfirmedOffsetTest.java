@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster;
 
+import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.fail;
@@ -69,9 +70,5 @@ class UnconfirmedOffsetTest {
                 broker.monitor,
                 new AtomicLong(),
                 ledgerId -> fail("lost"));
-    }
-
-    private static Deadline soon() {
-        return Deadline.inMillis(10_000);
     }
 }

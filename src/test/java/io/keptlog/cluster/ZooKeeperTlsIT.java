@@ -41,6 +41,7 @@ class ZooKeeperTlsIT {
             try (var bookie = new LocalBookie(ledgers, directory.resolve("bookie"), "127.0.0.1", 0, true);
                     ServerProcess broker = broker(keys, securePort)) {
                 Client client = broker.client();
+                LocalCluster.awaitSyncedBookies(client, 1);
                 String topic = client.newTopic(1, "durability", "persisted");
                 client.produce(topic, 0, "kept");
 
@@ -82,6 +83,7 @@ class ZooKeeperTlsIT {
                 "-Dzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty",
                 "-Dzookeeper.ssl.trustStore.location=" + TestKeys.certificate(keys),
                 "--keptlog.cluster.metadata-uri=zk:127.0.0.1:" + securePort,
+                "--keptlog.write-timeout=" + LocalCluster.WRITE_TIMEOUT_SECONDS + "s",
                 "--keptlog.cluster.ensemble-size=1",
                 "--keptlog.cluster.write-quorum=1",
                 "--keptlog.cluster.ack-quorum=1");

@@ -16,6 +16,7 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -47,22 +48,23 @@ class CompatibilityTest {
     @MethodSource("sets")
     void theDataDirectoryOfAStoppedServerOpensWithEverythingInIt(Path set) throws Exception {
         Archive.unpack(set.resolve("stopped.zip"), directory);
-        check(set.resolve("stopped.answers"), "--keptlog.data-dir=" + directory);
+        check(set.resolve("stopped.answers"), "--keptlog.data-dir=" + directory, client -> {});
     }
 
     @ParameterizedTest
     @MethodSource("sets")
     void theDataDirectoryOfAKilledServerOpensWithEverythingInIt(Path set) throws Exception {
         Archive.unpack(set.resolve("killed.zip"), directory);
-        check(set.resolve("killed.answers"), "--keptlog.data-dir=" + directory);
+        check(set.resolve("killed.answers"), "--keptlog.data-dir=" + directory, client -> {});
     }
 
     /**
      * Starts a server for which it is the time at which the answers were given, and compares.
      *
+     * @param awaitReady waits until the server can answer everything
      * @param improved ends of differences that are wanted
      */
-    static void check(Path file, String where, String... improved) throws IOException {
+    static void check(Path file, String where, Consumer<Client> awaitReady, String... improved) throws IOException {
         Answers answers = Answers.read(file);
         Clock clock = Clock.offset(Clock.systemUTC(), Duration.between(Instant.now(), answers.time()));
         SpringApplication application = Keptlog.application();
@@ -75,6 +77,7 @@ class CompatibilityTest {
                             .getWebServer()
                             .getPort());
             var client = new Client(address.toString());
+            awaitReady.accept(client);
             var differences = new ArrayList<String>();
             for (Exchange exchange : answers.exchanges()) {
                 differences.addAll(exchange.differences(address, client));

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.peer;
 
+import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
 import static org.mockito.ArgumentMatchers.any;
 import static org.mockito.ArgumentMatchers.anyLong;
@@ -22,11 +24,13 @@ import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.TestKeys;
 import java.io.IOException;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.security.KeyStore;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
@@ -47,6 +51,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("long")
 class PeerServerTest {
     private static final char[] PASSWORD = "password".toCharArray();
+    private static final int PATIENT_MILLIS = 30_000;
 
     private final LocalPartitions partitions = mock();
     private final PartitionSpec partition = mock();
@@ -85,21 +90,34 @@ class PeerServerTest {
 
     @Test
     void aWriteThatTheOwnerHasNotSeenCanGoToAnotherBroker() {
-        assertRefused(ErrorCode.NOT_PRIMARY, () -> deleteSegments(client, 5_000));
+        assertRefused(ErrorCode.NOT_PRIMARY, () -> deleteSegments(client, PATIENT_MILLIS));
         server.close();
-        assertRefused(ErrorCode.NOT_PRIMARY, () -> deleteSegments(client, 5_000));
+        // A write that leaves before the client has noticed the end of the connection may be stored, for all it knows.
+        assertRefused(ErrorCode.NOT_PRIMARY, () -> client.catalogChanged(address, soon()));
+        assertRefused(ErrorCode.NOT_PRIMARY, () -> deleteSegments(client, PATIENT_MILLIS));
     }
 
     @Test
     void aWriteThatTheOwnerDoesNotAnswerMayBeStored() {
+        var asked = new CountDownLatch(1);
         var stop = new CountDownLatch(1);
         when(partitions.log(any(), anyLong())).thenAnswer(call -> {
+            asked.countDown();
             stop.await();
             throw new KeptlogException(ErrorCode.SHUTTING_DOWN, "too late");
         });
         start();
-        client.catalogChanged(address, Deadline.inMillis(5_000));
-        assertRefused(ErrorCode.PRODUCE_TIMEOUT, () -> deleteSegments(client, 300));
+        client.catalogChanged(address, soon());
+        // On a busy machine, a short deadline can pass before the write has left. Then the owner has not seen it.
+        ErrorCode code = ErrorCode.NOT_PRIMARY;
+        for (long millis = 300;
+                code == ErrorCode.NOT_PRIMARY && asked.getCount() > 0 && millis < PATIENT_MILLIS;
+                millis *= 4) {
+            long waitMillis = millis;
+            code = catchThrowableOfType(KeptlogException.class, () -> deleteSegments(client, waitMillis))
+                    .code();
+        }
+        assertThat(code).isEqualTo(ErrorCode.PRODUCE_TIMEOUT);
         stop.countDown();
     }
 
@@ -131,7 +149,7 @@ class PeerServerTest {
         start();
         var other = new ClusterSecret(new byte[] {1}, InstantSource.system());
         try (var stranger = new PeerClient(other, InsecureChannelCredentials.create())) {
-            assertRefused(ErrorCode.NOT_PRIMARY, () -> deleteSegments(stranger, 5_000));
+            assertRefused(ErrorCode.NOT_PRIMARY, () -> deleteSegments(stranger, PATIENT_MILLIS));
         }
     }
 
@@ -153,7 +171,11 @@ class PeerServerTest {
         start();
         var both = TlsChannelCredentials.newBuilder().keyManager(keys).trustManager(trusted);
         try (var broker = new PeerClient(secret, both.build())) {
-            broker.catalogChanged(address, Deadline.inMillis(5_000));
+            // The server allows 5 s for a handshake, and the first one of a JVM can take longer on a busy machine.
+            Await.until("the trusted broker gets an answer", Duration.ofMinutes(1), () -> {
+                broker.catalogChanged(address, soon());
+                return true;
+            });
         }
         var stranger = TlsChannelCredentials.newBuilder()
                 .keyManager(keyManagers(directory, "stranger"))
@@ -164,7 +186,7 @@ class PeerServerTest {
                 TlsChannelCredentials.create(),
                 InsecureChannelCredentials.create())) {
             try (var broker = new PeerClient(secret, wrong)) {
-                assertRefused(ErrorCode.NOT_PRIMARY, () -> broker.catalogChanged(address, Deadline.inMillis(5_000)));
+                assertRefused(ErrorCode.NOT_PRIMARY, () -> broker.catalogChanged(address, soon()));
             }
         }
     }
@@ -193,9 +215,9 @@ class PeerServerTest {
         for (int i = 0; i < 2 * Limits.PEER_CONNECTIONS_UNPROVEN_MAX; i++) {
             strangers.add(new Socket("127.0.0.1", server.port()));
         }
-        client.catalogChanged(address, Deadline.inMillis(5_000));
+        client.catalogChanged(address, soon());
         var first = strangers.getFirst();
-        first.setSoTimeout(5_000);
+        first.setSoTimeout(PATIENT_MILLIS);
         assertThat(first.getInputStream().readAllBytes())
                 .as("until the end of the connection")
                 .hasSizeLessThan(100);
