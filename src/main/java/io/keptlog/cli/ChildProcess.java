@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli;
 
+import io.keptlog.domain.Shutdown;
 import java.io.File;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -74,6 +75,16 @@ final class ChildProcess implements AutoCloseable {
 
     long pid() {
         return process.pid();
+    }
+
+    /** Prints a line on standard error when the process ends while this JVM is not shutting down. */
+    void reportExit() {
+        var unused = process.onExit().thenRun(() -> {
+            if (!Shutdown.hasBegun()) {
+                System.err.println(name + " (pid " + pid() + ") exited with code " + process.exitValue()
+                        + " and is not restarted. See " + log);
+            }
+        });
     }
 
     /** Waits for a line of the output and returns the first group of the pattern. */

@@ -154,6 +154,7 @@ final class DevClusterCommand implements Callable<Integer> {
         var process = new ChildProcess(
                 name, directory.resolve(name).resolve("log"), jvm, arguments, all -> all.putAll(environment));
         started.add(process);
+        process.reportExit();
         return process;
     }
 

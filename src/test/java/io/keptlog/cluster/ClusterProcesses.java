@@ -68,6 +68,11 @@ public final class ClusterProcesses implements AutoCloseable {
         return ServerProcess.spawn(command, ServerProcess.ROOT, log);
     }
 
+    /** What the command has printed so far. */
+    String output() {
+        return command.log();
+    }
+
     public void signal(String name, String signal) {
         Shell.run("kill", "-" + signal, Long.toString(pids.get(name)));
     }

@@ -4,11 +4,13 @@ package io.keptlog.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -34,5 +36,18 @@ class DevClusterIT {
             Client broker = cluster.brokers.getFirst();
             assertThat(broker.readAll(topic, 0)).containsExactly("kept");
         }
+    }
+
+    @Test
+    void itReportsAProcessThatDiesButNotThoseThatItStops(@TempDir Path directory) {
+        var cluster = new ClusterProcesses(directory, 1, 1);
+        try (cluster) {
+            cluster.signal("autorecovery", "KILL");
+            Await.until(
+                    "the report", Duration.ofMinutes(1), () -> cluster.output().contains("autorecovery/log"));
+        }
+        assertThat(cluster.output())
+                .contains("autorecovery (pid " + cluster.pids.get("autorecovery") + ") exited with code 137")
+                .containsOnlyOnce("exited");
     }
 }
