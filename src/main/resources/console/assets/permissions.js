@@ -2,6 +2,7 @@
 // Permissions: which ones the current user has, and the form that sets the global ones.
 import {get} from './api.js';
 import {h} from './dom.js';
+import {loadNames} from './names.js';
 
 export const ROOT_ID = 0;
 /** The same rules as in Permissions.java. */
@@ -78,11 +79,13 @@ const granted = (place, rights) => {
 };
 
 /** In words: the global permissions, and those for single streams and topics. */
-export function inWords(permissions) {
+export async function inWords(permissions, signal) {
+  const streams = Object.entries(permissions?.streams ?? {});
+  const name = await loadNames(streams.flatMap(([id, {topics}]) => [{stream_id: id}, ...Object.keys(topics ?? {}).map((topic) => ({stream_id: id, topic_id: topic}))]), signal);
   const everywhere = EVERYWHERE.filter(([key]) => permissions?.global?.[key] === true).map(([, title]) => title.toLowerCase());
-  const single = Object.entries(permissions?.streams ?? {}).flatMap(([id, stream]) => [
-    granted(`stream ${id}`, stream),
-    ...Object.entries(stream.topics ?? {}).map(([topic, rights]) => granted(`stream ${id}, topic ${topic}`, rights)),
+  const single = streams.flatMap(([id, stream]) => [
+    granted(name(id), stream),
+    ...Object.entries(stream.topics ?? {}).map(([topic, rights]) => granted(name(id, topic), rights)),
   ]);
   const parts = [everywhere.length === EVERYWHERE.length ? 'all' : everywhere.join(', '), ...single];
   return parts.filter((p) => p !== '').join('; ') || 'none';

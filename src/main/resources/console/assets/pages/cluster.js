@@ -3,6 +3,7 @@
 import {get} from '../api.js';
 import {h} from '../dom.js';
 import {bytes, count, plural} from '../format.js';
+import {loadNames} from '../names.js';
 import {nodes} from '../server.js';
 import {card, heading, pill, table} from '../ui.js';
 import {spaced} from '../words.js';
@@ -14,6 +15,8 @@ const SYNCS = {
 };
 /** As in the alert KeptlogBookieNearlyFull. */
 const NEARLY_FULL = 0.85;
+/** This page must also load while brokers are failing. It shows IDs then. */
+const NAMES_MILLIS = 3000;
 const KNOWN = ['id', 'writable', 'journal_sync', 'disk_used_ratio', 'disk_free_bytes'];
 
 export async function clusterPage({signal}) {
@@ -23,7 +26,8 @@ export async function clusterPage({signal}) {
     get('/cluster/partitions?without_owner=true', {signal}),
     get('/cluster/partitions', {signal}),
   ]);
-  const cards = [brokerCard(brokers, owners), ownerlessCard(ownerless), bookieCard(bookies), ownerCard(owners)];
+  const name = await loadNames([...ownerless.partitions, ...owners.partitions], AbortSignal.any([signal, AbortSignal.timeout(NAMES_MILLIS)]));
+  const cards = [brokerCard(brokers, owners), ownerlessCard(ownerless, name), bookieCard(bookies), ownerCard(owners, name)];
   return {title: 'Cluster', node: h('div', {}, heading('Cluster', {note: 'Brokers serve requests. Bookies store the messages.'}), ...cards)};
 }
 
@@ -45,7 +49,7 @@ function brokerCard({nodes: list}, {owned}) {
 }
 
 /** Shown only while there are partitions that nobody can use. */
-function ownerlessCard({without_owner: missing, partitions}) {
+function ownerlessCard({without_owner: missing, partitions}, name) {
   if (missing === 0) {
     return null;
   }
@@ -55,8 +59,7 @@ function ownerlessCard({without_owner: missing, partitions}) {
     table(
       'Partitions without an owner',
       [
-        ['Stream', (p) => String(p.stream_id)],
-        ['Topic', (p) => String(p.topic_id)],
+        ['Topic', (p) => name(p.stream_id, p.topic_id)],
         ['Partition', (p) => String(p.partition_id)],
       ],
       partitions,
@@ -65,13 +68,13 @@ function ownerlessCard({without_owner: missing, partitions}) {
 }
 
 /** A row for each topic and broker. */
-function ownerCard({partitions, owned, without_owner: missing}) {
+function ownerCard({partitions, owned, without_owner: missing}, name) {
   if (partitions.length === 0) {
     return null;
   }
   const all = Object.values(owned).reduce((sum, n) => sum + n, missing);
   const columns = [
-    ['Topic', ([p]) => `Stream ${p.stream_id}, topic ${p.topic_id}`],
+    ['Topic', ([p]) => name(p.stream_id, p.topic_id)],
     ['Broker', ([p]) => p.broker ?? 'none'],
     ['Partitions', (group) => group.map((p) => p.partition_id).join(', ')],
   ];

@@ -3,18 +3,15 @@
 import * as format from '../format.js';
 import {get, path, post} from '../api.js';
 import {h} from '../dom.js';
+import {loadNames} from '../names.js';
 import {may} from '../permissions.js';
 import {button, dialog, empty, facts, form, heading, notice, pill} from '../ui.js';
 import {spaced} from '../words.js';
 
-/** Each takes a request. The others are shown by their IDs. */
-const NAMED_STREAMS_MAX = 50;
-
 export async function recoveryPage({signal, again}) {
   const reports = (await get('/recovery', {signal})).toReversed();
   const open = reports.filter((r) => r.open);
-  const ids = [...new Set([...open, ...reports].map((r) => r.stream_id).filter((id) => id !== null))].slice(0, NAMED_STREAMS_MAX);
-  const streams = (await Promise.allSettled(ids.map((id) => get(path`/streams/${id}`, {signal})))).map((read) => read.value);
+  const name = await loadNames(reports, signal);
   return {
     title: 'Recovery',
     node: h(
@@ -25,20 +22,17 @@ export async function recoveryPage({signal, again}) {
         ? empty('No reports', 'No damage has been found at startup.')
         : [
             h('p', {}, open.length > 0 ? pill(`${format.plural(open.length, 'open report')}`, 'warn') : pill('no open reports', 'good')),
-            h('ul', {class: 'reports'}, reports.map((r) => report(r, streams, again))),
+            h('ul', {class: 'reports'}, reports.map((r) => report(r, name, again))),
           ],
     ),
   };
 }
 
-function place(r, streams) {
-  const stream = streams.find((s) => s?.id === r.stream_id);
-  const topic = r.open && stream?.topics.find((t) => t.id === r.topic_id);
-  const name = topic ? `${stream.name}/${topic.name}` : `Stream ${r.stream_id}, topic ${r.topic_id}`;
-  return r.stream_id === null ? 'Journal or data directory' : h('a', {href: `#/streams/${r.stream_id}/topics/${r.topic_id}`}, `${name}, partition ${r.partition_id}`);
+function place(r, name) {
+  return r.stream_id === null ? 'Journal or data directory' : h('a', {href: `#/streams/${r.stream_id}/topics/${r.topic_id}`}, `${name(r.stream_id, r.topic_id)}, partition ${r.partition_id}`);
 }
 
-function report(r, streams, again) {
+function report(r, name, again) {
   const offsets = format.range(r.from_offset, r.to_offset);
   const positions = format.range(r.from_position, r.to_position);
   return h(
@@ -48,7 +42,7 @@ function report(r, streams, again) {
     h('p', {}, r.detail),
     r.open && (r.action === 'refused' || (r.action === 'reported' && positions !== null)) && r.stream_id !== null && h('p', {}, 'Later messages may be intact. If ', h('code', {}, 'keptlog verify'), ' confirms the damage, stop the server and restore a backup, or run ', h('code', {}, `keptlog repair --keep-beyond --partition ${r.stream_id}/${r.topic_id}/${r.partition_id} --data-dir DIR`), '.'),
     facts([
-      ['Where', place(r, streams)],
+      ['Where', place(r, name)],
       ['When', format.isoTime(r.time)],
       offsets && ['Offsets', offsets],
       positions && ['Bytes in the file', positions],

@@ -23,7 +23,7 @@ export async function streamsPage({signal}) {
     }
     const own = await ownPlaces(signal);
     if (own.length === 0) {
-      const text = `Your permissions: ${inWords(currentUser().permissions)}. To open a topic here, ask an administrator for the permission to read it.`;
+      const text = `Your permissions: ${await inWords(currentUser().permissions, signal)}. To open a topic here, ask an administrator for the permission to read it.`;
       return {title: 'Streams', node: h('div', {}, heading('Streams'), empty('There is no stream or topic that you may see', text, h('a', {href: '#/tokens'}, 'Your access tokens')))};
     }
     const list = listByName('Streams and topics', [['Name', (p) => h('a', {class: 'strong', href: `#${p.at}`}, p.name)], ['Kind', (p) => p.kind]], own);
@@ -53,11 +53,12 @@ async function ownPlaces(signal) {
   const {permissions} = currentUser();
   const named = Object.entries(permissions?.streams ?? {}).flatMap(([stream, {topics}]) => [
     {at: `/streams/${stream}`, kind: 'Stream'},
-    ...Object.keys(topics ?? {}).map((topic) => ({at: `/streams/${stream}/topics/${topic}`, kind: `Topic in stream ${stream}`})),
+    ...Object.keys(topics ?? {}).map((topic) => ({at: `/streams/${stream}/topics/${topic}`, stream})),
   ]);
   const hidden = (e) => (e.status === 403 || e.status === 404 ? [] : Promise.reject(e));
   const found = await Promise.all(named.slice(0, OWN_PLACES_MAX).map((place) => get(place.at, {signal}).then(({name}) => [{...place, name}], hidden)));
-  return found.flat();
+  const names = new Map(found.flat().map(({at, name}) => [at, name]));
+  return found.flat().map((place) => ({kind: `Topic in stream ${names.get(`/streams/${place.stream}`) ?? `ID ${place.stream}`}`, ...place}));
 }
 
 function optionControl(option) {

@@ -35,7 +35,7 @@ export async function userPage({params, signal, again}) {
           ['Status', active ? pill('active', 'good') : pill(user.status, 'plain')],
           ['User ID', String(user.id)],
           ['Created', format.created(user.created_at)],
-          ['Permissions', inWords(user.permissions)],
+          ['Permissions', await inWords(user.permissions, signal)],
         ]),
       ),
       changeable && card(

@@ -179,6 +179,35 @@ class ConsoleAccessIT extends ConsoleFixture {
         assertThat(browser.all("dialog input[type=checkbox]")).hasSize(2);
     }
 
+    @Test
+    void permissionsAndClosedReportsNameTheStreamsAndTopicsThatStillExist() {
+        String[] path = topicWith("named", 0).split("/");
+        long gone =
+                client.createTopic("named", "gone", 1, "replicated").path("id").asLong();
+        client.post(
+                        "/users",
+                        "{'username': 'placed', 'password': 'a password', 'permissions': {'global': {}, 'streams': {'%s':"
+                                + " {'read_stream': true, 'topics': {'%s': {'read_topic': true}, '%s': {'send_messages': true}}}}}}",
+                        path[2],
+                        path[4],
+                        gone)
+                .expect(200);
+        client.delete("/streams/named/topics/gone").expect(204);
+        logIn();
+        browser.page("/users/placed");
+        assertThat(browser.find(".facts").getText())
+                .contains("stream named: read stream", "named/named: read topic", "stream named, topic ID " + gone);
+        browser.run(
+                """
+                const real = window.fetch;
+                window.fetch = async (url, options) => url.pathname !== '/recovery' ? real(url, options)
+                    : Response.json((await (await real(url, options)).json()).map((r) => ({...r, open: false, resolved: r.time})));
+                """);
+        browser.find("nav[aria-label=Main] a", "Recovery").click();
+        browser.awaitText(".report", "resolved");
+        assertThat(browser.find("main").getText()).contains("seeded/torn, partition 0");
+    }
+
     private static void logInWith(String username, String permissions) {
         client.post(
                         "/users",
