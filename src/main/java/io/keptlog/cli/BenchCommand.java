@@ -5,7 +5,6 @@ import io.keptlog.cli.BenchLoad.Plan;
 import io.keptlog.cli.BenchLoad.Tally;
 import io.keptlog.cli.BenchLoad.Workload;
 import io.keptlog.cli.BenchReport.Measurement;
-import io.keptlog.cli.Output.Progress;
 import io.keptlog.cli.SharedOptions.Acks;
 import io.keptlog.cli.SharedOptions.Levels;
 import io.keptlog.cli.SharedOptions.OutputOption;
@@ -304,7 +303,7 @@ final class BenchCommand implements Callable<Integer> {
         Live(String label, Tally tally) {
             this.label = label;
             this.tally = tally;
-            if (Progress.isTerminal()) {
+            if (Terminal.isAt(Terminal.ERROR)) {
                 Thread.ofVirtual().start(this::show);
             }
         }

@@ -2,19 +2,14 @@
 package io.keptlog.cli;
 
 import io.keptlog.storage.tools.Verifier.ProgressListener;
-import java.io.Console;
-import java.io.IOException;
 import java.nio.file.AccessDeniedException;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import me.tongfei.progressbar.ConsoleProgressBarConsumer;
@@ -142,40 +137,31 @@ final class Output {
         /** Without a width the bar asks JLine, which then lets Ctrl-C kill the JVM without its shutdown hooks. */
         private static final int COLUMNS = 78;
 
-        private static final Path STANDARD_ERROR = Path.of("/proc/self/fd/2");
-
         private final String task;
         private @Nullable ProgressBar bar;
+        private boolean deferred;
+        private long doneBytes;
 
         Progress(String task) {
             this.task = task;
         }
 
-        /** Java does not tell whether standard error is a terminal when standard input or output is a file. Linux does. */
-        static boolean isTerminal() {
-            try {
-                if (Files.isSymbolicLink(STANDARD_ERROR)) {
-                    String target = Files.readSymbolicLink(STANDARD_ERROR).toString();
-                    return target.startsWith("/dev/pts/") || target.startsWith("/dev/tty");
-                }
-            } catch (IOException e) {
-                // Nothing is known, so print nothing.
-                return false;
-            }
-            return Optional.ofNullable(System.console())
-                    .filter(Console::isTerminal)
-                    .isPresent();
-        }
-
         /**
-         * @param totalBytes negative when it is not known
+         * @param totalBytes negative when it is not known. Somebody may be typing into a pipe then, so the bar appears only after 1 MiB.
          */
         @Override
         public void begins(long totalBytes) {
-            if (isTerminal()) {
+            deferred = totalBytes < 0;
+            if (!deferred) {
+                show(totalBytes);
+            }
+        }
+
+        private void show(long totalBytes) {
+            if (Terminal.isAt(Terminal.ERROR)) {
                 bar = new ProgressBarBuilder()
                         .setTaskName(task)
-                        .setInitialMax(Math.max(-1, totalBytes))
+                        .setInitialMax(totalBytes)
                         .setUnit(" MiB", MIB)
                         .setStyle(ProgressBarStyle.ASCII)
                         .setConsumer(new ConsoleProgressBarConsumer(System.err, COLUMNS))
@@ -185,9 +171,14 @@ final class Output {
 
         @Override
         public void advanced(long bytes) {
+            doneBytes += bytes;
+            if (deferred && doneBytes >= MIB) {
+                deferred = false;
+                show(-1);
+            }
             ProgressBar shown = bar;
             if (shown != null) {
-                shown.stepBy(bytes);
+                shown.stepTo(doneBytes);
             }
         }
 

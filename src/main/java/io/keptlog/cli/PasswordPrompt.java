@@ -25,7 +25,7 @@ final class PasswordPrompt {
     }
 
     static boolean isInputATerminal() {
-        return enabled && shell("test -t 0").isPresent();
+        return enabled && Terminal.isAt(Terminal.INPUT);
     }
 
     /** Asks twice, because a typing error would lock the user out. */

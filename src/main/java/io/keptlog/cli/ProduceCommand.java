@@ -138,7 +138,7 @@ final class ProduceCommand extends ServerCommand {
                 headers(client),
                 retryFor.toNanos());
         StopSignal stop = StopSignal.running(() -> {
-            if (Progress.isTerminal()) {
+            if (Terminal.isAt(Terminal.ERROR)) {
                 // Ends the line of the progress bar.
                 System.err.println();
             }
@@ -152,7 +152,9 @@ final class ProduceCommand extends ServerCommand {
 
     private void sendWithProgress(Producer producer) throws IOException, InterruptedException {
         try (var bar = new Progress("produce")) {
-            bar.begins(totalBytes());
+            if (!files.isEmpty() || !Terminal.isAt(Terminal.INPUT)) {
+                bar.begins(totalBytes());
+            }
             sendAll(producer, bar);
         } catch (IOException | UncheckedIOException e) {
             if (output.isJson()) {

@@ -87,14 +87,14 @@ final class ReadOptions {
     private void write(int partitionId, JsonNode message) throws IOException {
         JsonNode header = message.path("header");
         switch (format) {
-            case text -> out.write(payload(message));
+            case text -> out.write(printable(payload(message)));
             case full -> {
                 String headers = UserHeaders.text(message.path("user_headers"));
-                out.write((partitionId + "/" + header.path("offset").asString() + "  "
-                                + time(header.path("timestamp").asLong()) + "  "
-                                + (headers.isEmpty() ? "" : "[" + headers + "]  "))
-                        .getBytes(StandardCharsets.UTF_8));
-                out.write(payload(message));
+                String prefix = partitionId + "/" + header.path("offset").asString() + "  "
+                        + time(header.path("timestamp").asLong()) + "  "
+                        + (headers.isEmpty() ? "" : "[" + headers + "]  ");
+                out.write(printable(prefix.getBytes(StandardCharsets.UTF_8)));
+                out.write(printable(payload(message)));
             }
             case json -> {
                 Map<String, Object> line = new LinkedHashMap<>();
@@ -109,6 +109,10 @@ final class ReadOptions {
             }
         }
         out.write('\n');
+    }
+
+    private static byte[] printable(byte[] bytes) {
+        return StandardOutput.isTerminal() ? Terminal.escaped(bytes) : bytes;
     }
 
     private static byte[] payload(JsonNode message) {
@@ -190,16 +194,29 @@ final class ReadOptions {
             }
         }
 
-        private JsonNode poll(int count, long waitMillis) throws IOException, InterruptedException {
+        /** Whether a recovery has removed messages that this reader has seen. Does not move the reader. */
+        boolean wasCut() throws IOException, InterruptedException {
+            return isCut(send(1, 0).path("gap"));
+        }
+
+        private static boolean isCut(JsonNode gap) {
+            return gap.path("reason").asString("").equals("recovery");
+        }
+
+        private JsonNode send(int count, long waitMillis) throws IOException, InterruptedException {
             String query = start
                     + "&count=" + count
                     + (epoch == null ? "" : "&epoch=" + epoch)
                     + (context == null ? "" : "&context=" + ServerClient.encoded(context.toString()))
                     + (persistedOnly ? "&visibility=persisted" : "")
                     + (waitMillis > 0 ? "&wait=" + waitMillis / MILLIS_PER_SECOND + "s" : "");
-            long begin = System.nanoTime();
-            JsonNode reply = client.send("GET", messages + query, BodyPublishers.noBody(), Map.of())
+            return client.send("GET", messages + query, BodyPublishers.noBody(), Map.of())
                     .json();
+        }
+
+        private JsonNode poll(int count, long waitMillis) throws IOException, InterruptedException {
+            long begin = System.nanoTime();
+            JsonNode reply = send(count, waitMillis);
             epoch = reply.path("epoch").asString(null);
             context = reply.get("context");
             if (moveOn(reply)) {
@@ -217,7 +234,8 @@ final class ReadOptions {
             if (!list.isEmpty()) {
                 next = list.get(list.size() - 1).at("/header/offset").asLong() + 1;
             } else if (gap.isObject()) {
-                next = gap.path("to_offset").asLong();
+                // The offsets that a recovery has cut are given to new messages.
+                next = gap.path(isCut(gap) ? "from_offset" : "to_offset").asLong();
             } else if (start.equals("kind=last")) {
                 next = 0;
             } else {

@@ -30,12 +30,12 @@ final class StandardOutput {
     /** 128 + SIGPIPE. */
     static final int CLOSED = 141;
 
-    private static final int DESCRIPTOR = 1;
     private static final short POLLERR_OR_POLLHUP = 0x8 | 0x10;
     private static final int REVENTS_POSITION = 6;
     private static final int BUFFER_BYTES = 8192;
 
     private static volatile boolean installed;
+    private static volatile boolean terminal;
     private static volatile boolean closed;
 
     private StandardOutput() {}
@@ -43,10 +43,15 @@ final class StandardOutput {
     /** Replaces System.out for the rest of the process. Its methods then throw {@link UncheckedIOException} when they cannot write. */
     static void install() {
         installed = true;
+        terminal = Terminal.isAt(Terminal.OUTPUT);
         System.setOut(new PrintStream(
                 new BufferedOutputStream(new Failing(), BUFFER_BYTES),
                 true,
                 Charset.forName(System.getProperty("stdout.encoding"), Charset.defaultCharset())));
+    }
+
+    static boolean isTerminal() {
+        return terminal;
     }
 
     /** Whether the reader has gone. Any failure of the command is then a result of that. */
@@ -80,7 +85,7 @@ final class StandardOutput {
         try (Arena arena = Arena.ofConfined()) {
             // struct pollfd { int fd; short events; short revents; }
             MemorySegment request = arena.allocate(JAVA_LONG);
-            request.set(JAVA_INT, 0, DESCRIPTOR);
+            request.set(JAVA_INT, 0, Terminal.OUTPUT);
             int ready = 0;
             while (ready <= 0) {
                 ready = (int) poll.invokeExact(request, 1L, Integer.MAX_VALUE);
@@ -113,7 +118,7 @@ final class StandardOutput {
         /** Writing to a pipe fails only when its reader has gone. The message depends on the language. */
         private static boolean isPipe() {
             try {
-                String target = Files.readSymbolicLink(Path.of("/proc/self/fd/" + DESCRIPTOR))
+                String target = Files.readSymbolicLink(Path.of("/proc/self/fd/" + Terminal.OUTPUT))
                         .toString();
                 return target.startsWith("pipe:") || target.startsWith("socket:");
             } catch (IOException e) {
