@@ -21,6 +21,7 @@ import io.keptlog.storage.journal.Journal.JournalEnvironment;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.time.InstantSource;
@@ -69,33 +70,31 @@ final class ResetPasswordCommand implements Callable<Integer> {
         if (metadataUri == null && !Files.exists(data.directory.resolve("format"))) {
             return refused(data.directory + " is not a data directory. Set it with --data-dir.");
         }
-        String password;
+        String generated = RootUser.randomPassword();
         String name;
         try {
-            password = fromInput ? firstLine() : RootUser.randomPassword();
-            if (password == null) {
-                return refused("Standard input is empty.");
-            }
-            name = reset(password);
+            name = reset(generated);
+        } catch (UncheckedIOException e) {
+            return refused(Output.reason(Objects.requireNonNull(e.getCause())));
         } catch (KeptlogException e) {
             return refused(e.reason());
         } catch (DataDirectoryException | IOException e) {
             return refused(String.valueOf(e.getMessage()));
         }
         output.print(
-                fromInput ? Map.of("updated", name) : Map.of("updated", name, "password", password),
+                fromInput ? Map.of("updated", name) : Map.of("updated", name, "password", generated),
                 fromInput
                         ? "The password of " + name + " was changed."
-                        : "The new password of " + name + " is " + password);
+                        : "The new password of " + name + " is " + generated);
         return DONE;
     }
 
     /** Returns the name of the user. */
-    private String reset(String password) throws IOException {
+    private String reset(String generated) throws IOException {
         InstantSource clock = InstantSource.system();
         if (metadataUri != null) {
             var name = new AtomicReference<String>();
-            BookKeeperStore.withCatalog(metadataUri, clock, catalog -> name.set(reset(password, catalog, clock)));
+            BookKeeperStore.withCatalog(metadataUri, clock, catalog -> name.set(reset(generated, catalog, clock)));
             return Objects.requireNonNull(name.get());
         }
         data.requireOwner();
@@ -104,25 +103,33 @@ final class ResetPasswordCommand implements Callable<Integer> {
         try (DataDirectory held = DataDirectory.open(FileLayer.system(), data.directory, clock);
                 FileRecoveryReports reports = FileRecoveryReports.open(held, environment);
                 FileCatalog catalog = FileCatalog.open(held, reports, environment)) {
-            return reset(password, catalog, clock);
+            return reset(generated, catalog, clock);
         }
     }
 
-    private String reset(String password, Catalog catalog, InstantSource clock) {
+    private String reset(String generated, Catalog catalog, InstantSource clock) {
         var users = new UserService(catalog, new Pbkdf2Passwords(), clock);
         UserEntry named = users.findByName(user);
         UserEntry found = named == null ? users.require(Identifier.parse(user, "user")) : named;
-        return users.resetPassword(found.id(), password).username();
+        return users.resetPassword(found.id(), fromInput ? readPassword(found.username()) : generated)
+                .username();
     }
 
     private static int refused(String why) {
         return Output.refuse("The password was not changed", why, REFUSED);
     }
 
-    private @Nullable String firstLine() throws IOException {
-        if (PasswordPrompt.isInputATerminal()) {
-            return PasswordPrompt.askNew(user).orElse(null);
+    private static String readPassword(String name) {
+        try {
+            String password = PasswordPrompt.isInputATerminal()
+                    ? PasswordPrompt.askNew(name).orElse(null)
+                    : new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8)).readLine();
+            if (password == null) {
+                throw new IOException("Standard input is empty.");
+            }
+            return password;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
-        return new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8)).readLine();
     }
 }

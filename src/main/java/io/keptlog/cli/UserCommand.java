@@ -6,9 +6,12 @@ import io.keptlog.cli.SharedOptions.Names;
 import io.keptlog.cli.SharedOptions.OutputOption;
 import io.keptlog.cli.SharedOptions.ServerCommand;
 import io.keptlog.cli.SharedOptions.ServerOptions;
+import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.Permissions;
+import io.keptlog.service.UserService;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.HttpURLConnection;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -55,25 +58,40 @@ final class UserCommand {
                     Path permissions)
             throws IOException, InterruptedException {
         SharedOptions.requireName(user);
+        try {
+            UserService.requireUsername(user);
+        } catch (KeptlogException e) {
+            throw new ServerCommand.Misuse(e.reason());
+        }
         Map<String, Object> body = new HashMap<>();
         body.put("username", user);
         JsonNode granted = permissions == null ? null : json(permissions);
-        body.put(
-                "password",
-                password != null
-                        ? ServerOptions.firstLine(password)
-                        : PasswordPrompt.askNew(user)
-                                .orElseThrow(() -> new ServerCommand.Misuse(
-                                        "No password for the new user. Use --new-password-file.")));
+        String fromFile = password == null ? null : ServerOptions.firstLine(password);
         try (ServerClient client = server.connect()) {
             if (granted != null) {
                 body.put("permissions", withIds(client, granted));
             }
+            body.put("password", fromFile != null ? fromFile : askForPassword(client, user));
             JsonNode created = client.json("POST", "/users", body);
             output.print(
                     created,
                     "Created user " + user + " (ID " + created.path("id").asString() + ").");
         }
+    }
+
+    /** Asks the server first, so that nobody types a password twice in vain. */
+    private static String askForPassword(ServerClient client, String user) throws IOException {
+        try {
+            client.get(ServerClient.path("users", user));
+            throw new ServerCommand.Impossible("A user named '" + user + "' already exists.");
+        } catch (ServerClient.ServerRefused e) {
+            // Status 400: not every name can be part of a path.
+            if (e.status() != HttpURLConnection.HTTP_NOT_FOUND && e.status() != HttpURLConnection.HTTP_BAD_REQUEST) {
+                throw e;
+            }
+        }
+        return PasswordPrompt.askNew(user)
+                .orElseThrow(() -> new ServerCommand.Misuse("No password for the new user. Use --new-password-file."));
     }
 
     private static JsonNode json(Path file) throws IOException {

@@ -291,7 +291,7 @@ public final class UserService {
 
     // Rules for names, passwords and permissions; lengths are in UTF-8 bytes
 
-    private static void requireUsername(String username) {
+    public static void requireUsername(String username) {
         requireName(
                 username, Limits.USERNAME_MIN_BYTES, Limits.USERNAME_MAX_BYTES, ErrorCode.INVALID_USERNAME, "username");
     }

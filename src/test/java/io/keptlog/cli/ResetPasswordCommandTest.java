@@ -118,6 +118,14 @@ class ResetPasswordCommandTest {
     }
 
     @Test
+    void theUserAndTheDirectoryAreCheckedBeforeThePasswordIsRead() {
+        aStoreWithAUser();
+        assertThat(run("", "--password-stdin", "nobody").output()).contains("does not exist");
+        assertThat(withUsers(users -> run("", "--password-stdin", "iggy")).output())
+                .contains("in use");
+    }
+
+    @Test
     void theDirectoryFollowsTheEnvironment() {
         assertThat(SharedOptions.DataDirOption.defaultDirectory(Map.of())).isEqualTo(Path.of("./data"));
         assertThat(SharedOptions.DataDirOption.defaultDirectory(Map.of("KEPTLOG_DATA_DIR", "/var/lib/keptlog")))
