@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli;
 
+import io.keptlog.cli.Follower.Request;
 import io.keptlog.cli.ReadOptions.PartitionReader;
 import io.keptlog.cli.ServerClient.Backoff;
 import io.keptlog.cli.ServerClient.ServerRefused;
@@ -11,6 +12,9 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicLong;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -25,7 +29,6 @@ import tools.jackson.databind.JsonNode;
                         + " each batch (at least once). Creates the group if it does not exist.",
         footer = ServerCommand.EXIT_CODES)
 final class ConsumeCommand extends ServerCommand {
-    private static final long WAIT_MILLIS = 20_000;
     private static final int BATCH_MAX = 10_000;
 
     @Mixin
@@ -55,31 +58,47 @@ final class ConsumeCommand extends ServerCommand {
     @Mixin
     private final ReadOptions options = new ReadOptions();
 
+    private final Follower follower = new Follower();
+    private final Semaphore connections = new Semaphore(Follower.CONNECTIONS_MAX, true);
+    /** What remains of --count. The command ends when all of it is stored, which is later than printed. */
+    private final AtomicLong toPrint = new AtomicLong();
+
+    private final AtomicLong toStore = new AtomicLong();
+
     @Override
     protected void run(ServerClient client) throws IOException, InterruptedException {
         if (batch < 1 || batch > BATCH_MAX) {
             throw new Misuse("--batch must be between 1 and " + BATCH_MAX + ".");
         }
         StandardOutput.interruptWhenClosed();
-        topic.warnOfProblems(client);
-        List<PartitionReader> readers = new ArrayList<>();
-        for (int one : topic.partitions(client, options.partition)) {
-            readers.add(new PartitionReader(client, topic.path(), one, options.persisted, start(client, one)));
+        toPrint.set(options.count());
+        toStore.set(options.count());
+        int[] partitions = request(isRetry -> topic.partitionsToRead(client, options.partition));
+        if (!follow) {
+            readToTheEnd(client, partitions);
+            return;
         }
-        var backoff = new Backoff();
-        long left = options.count();
+        List<Callable<Boolean>> tasks = new ArrayList<>();
+        for (int one : partitions) {
+            tasks.add(() -> follow(client, one, partitions.length <= Follower.CONNECTIONS_MAX));
+        }
+        Follower.runAll(tasks, false);
+    }
+
+    /** The partitions take turns. */
+    private void readToTheEnd(ServerClient client, int[] partitions) throws IOException, InterruptedException {
+        List<PartitionReader> readers = new ArrayList<>();
+        for (int one : partitions) {
+            readers.add(reader(client, one));
+        }
         ServerRefused damage = null;
-        while (left > 0) {
-            boolean moved = false;
+        for (boolean moved = true; moved; ) {
+            moved = false;
             for (PartitionReader reader : List.copyOf(readers)) {
-                long before = reader.next();
                 try {
-                    int shown = round(client, reader, left, readers.size() == 1);
-                    left -= shown;
-                    // A reply with only a gap also moves the reader.
-                    moved |= shown > 0 || reader.next() != before;
+                    moved |= round(client, reader, false);
                 } catch (ServerRefused e) {
-                    if (follow || !e.isDamage()) {
+                    if (!e.isDamage()) {
                         throw e;
                     }
                     // Read the other partitions to their ends first.
@@ -87,31 +106,67 @@ final class ConsumeCommand extends ServerCommand {
                     readers.remove(reader);
                 }
             }
-            if (moved) {
-                backoff.reset();
-            } else if (!follow) {
-                break;
-            } else if (readers.size() != 1) {
-                backoff.pause(0);
-            }
         }
         if (damage != null) {
             throw damage;
         }
     }
 
-    /** Reads and prints one batch of a partition, then stores the offset. Returns the number of messages. */
-    private int round(ServerClient client, PartitionReader reader, long left, boolean alone)
+    /** Returns true when the other partitions have nothing left to store either. */
+    private boolean follow(ServerClient client, int partition, boolean longPolls)
             throws IOException, InterruptedException {
-        if (left <= 0) {
-            return 0;
+        PartitionReader reader = reader(client, partition);
+        var backoff = new Backoff();
+        while (toPrint.get() > 0) {
+            if (round(client, reader, longPolls)) {
+                backoff.reset();
+            } else if (!longPolls) {
+                backoff.pause(0);
+            }
         }
-        JsonNode reply = reader.read((int) Math.min(batch, left), follow && alone ? WAIT_MILLIS : 0);
-        int shown = options.print(reply, left);
+        return toStore.get() <= 0;
+    }
+
+    /** Reads and prints one batch of a partition, then stores the offset. Returns whether there was a message or a gap. */
+    private boolean round(ServerClient client, PartitionReader reader, boolean wait)
+            throws IOException, InterruptedException {
+        int count = (int) Math.min(batch, toPrint.get());
+        if (count <= 0) {
+            return false;
+        }
+        long before = reader.next();
+        JsonNode reply = request(isRetry -> reader.read(count, wait && !isRetry ? Follower.WAIT_MILLIS : 0));
+        int shown;
+        synchronized (options) {
+            shown = options.print(reply, toPrint.get());
+            toPrint.addAndGet(-shown);
+        }
         if (shown > 0 && !noStore) {
-            store(client, reader);
+            long offset =
+                    reply.path("messages").get(shown - 1).at("/header/offset").asLong();
+            boolean unused = request(isRetry -> store(client, reader, offset, isRetry));
         }
-        return shown;
+        toStore.addAndGet(-shown);
+        return shown > 0 || reader.next() != before;
+    }
+
+    private <T> T request(Request<T> request) throws IOException, InterruptedException {
+        if (!follow) {
+            return request.send(false);
+        }
+        return follower.retried(isRetry -> {
+            connections.acquire();
+            try {
+                return request.send(isRetry);
+            } finally {
+                connections.release();
+            }
+        });
+    }
+
+    private PartitionReader reader(ServerClient client, int partition) throws IOException, InterruptedException {
+        String start = request(isRetry -> start(client, partition));
+        return new PartitionReader(client, topic.path(), partition, options.persisted, start);
     }
 
     /** Where to begin in a partition, as in the query of a poll. */
@@ -144,14 +199,20 @@ final class ConsumeCommand extends ServerCommand {
         }
     }
 
-    private void store(ServerClient client, PartitionReader reader) throws IOException, InterruptedException {
+    /** Returns false if a purge or a recovery has removed the message. Its offset would skip new messages, and the next read reports that. */
+    private boolean store(ServerClient client, PartitionReader reader, long offset, boolean isRetry)
+            throws IOException, InterruptedException {
         try {
-            consumer.store(client, topic, reader.partition(), reader.next() - 1, reader.context());
-        } catch (ServerRefused e) {
-            // After a purge this offset would skip new messages. The next read reports the purge.
-            if (!e.isPurged()) {
-                throw e;
+            if (isRetry && reader.wasCut()) {
+                return false;
             }
+            consumer.store(client, topic, reader.partition(), offset, reader.context());
+            return true;
+        } catch (ServerRefused e) {
+            if (e.isPurged() || (e.isCode("invalid_offset") && reader.wasCut())) {
+                return false;
+            }
+            throw e;
         }
     }
 }

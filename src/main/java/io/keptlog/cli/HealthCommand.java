@@ -9,6 +9,7 @@ import java.net.URI;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.cert.X509Certificate;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
@@ -24,7 +25,7 @@ import picocli.CommandLine.Option;
 @Command(
         name = "health",
         description = {
-            "Checks whether a server is alive. Needs no credentials.",
+            "Checks whether a server is alive; with several URLs, whether any of them is. Needs no credentials.",
             "Accepts any certificate from a server on a loopback address, because a certificate rarely names that address. Checks the certificates of all other servers.",
             "If SERVER_PORT or SERVER_SSL_BUNDLE is set, as in the container, the default is that server on this machine."
         },
@@ -48,18 +49,19 @@ final class HealthCommand implements Callable<Integer> {
     @Mixin
     private final OutputOption output = new OutputOption();
 
-    private URI url() throws IOException {
+    private List<URI> urls() throws IOException {
         Map<String, String> environment = System.getenv();
         if (!server.isChosen()
                 && Stream.of("SERVER_PORT", "SERVER_SSL_BUNDLE", "SERVER_SSL_CERTIFICATE")
                         .anyMatch(environment::containsKey)) {
-            return defaultUrl(environment);
+            return List.of(defaultUrl(environment));
         }
-        URI address = server.address();
-        // The URL may also name another check, such as readiness.
-        return address.getPath().contains("/actuator/")
-                ? address
-                : URI.create(address.toString().replaceAll("/+$", "") + LIVENESS);
+        // A URL may also name another check, such as readiness.
+        return server.addresses().stream()
+                .map(address -> address.getPath().contains("/actuator/")
+                        ? address
+                        : URI.create(address.toString().replaceAll("/+$", "") + LIVENESS))
+                .toList();
     }
 
     static URI defaultUrl(Map<String, String> environment) {
@@ -97,7 +99,17 @@ final class HealthCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        URI url = url();
+        List<URI> urls = urls();
+        Health health = check(urls.getFirst());
+        for (int i = 1; i < urls.size() && !health.alive(); i++) {
+            System.err.println(health.text());
+            health = check(urls.get(i));
+        }
+        output.print(health, health.text());
+        return health.alive() ? ALIVE : NOT_ALIVE;
+    }
+
+    private Health check(URI url) {
         Path authorities = server.authorities();
         try {
             HttpURLConnection connection = (HttpURLConnection) url.toURL().openConnection();
@@ -111,16 +123,15 @@ final class HealthCommand implements Callable<Integer> {
             connection.setReadTimeout(timeoutMillis);
             int status = connection.getResponseCode();
             connection.disconnect();
-            return report(url, status == HttpURLConnection.HTTP_OK, "status " + status);
+            return new Health(status == HttpURLConnection.HTTP_OK, url, "status " + status);
         } catch (IOException e) {
-            return report(url, false, String.valueOf(e.getMessage()));
+            return new Health(false, url, String.valueOf(e.getMessage()));
         }
     }
 
-    private int report(URI url, boolean alive, String detail) {
-        output.print(new Health(alive, url, detail), (alive ? "Alive: " : "Not alive: ") + url + " (" + detail + ")");
-        return alive ? ALIVE : NOT_ALIVE;
+    record Health(boolean alive, URI url, String detail) {
+        String text() {
+            return (alive ? "Alive: " : "Not alive: ") + url + " (" + detail + ")";
+        }
     }
-
-    record Health(boolean alive, URI url, String detail) {}
 }

@@ -6,15 +6,18 @@ import java.io.InputStream;
 import java.net.ConnectException;
 import java.net.HttpURLConnection;
 import java.net.InetAddress;
+import java.net.NoRouteToHostException;
 import java.net.URI;
 import java.net.URLEncoder;
 import java.net.UnknownHostException;
 import java.net.http.HttpClient;
+import java.net.http.HttpConnectTimeoutException;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublisher;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.channels.UnresolvedAddressException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,13 +28,16 @@ import java.security.cert.Certificate;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Base64;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLContext;
@@ -43,7 +49,7 @@ import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 
 /**
- * Sends requests to one server with the credentials of one user. Thread-safe. An error response becomes a {@link ServerRefused}. Any other
+ * Sends requests to a server, or to one of the brokers of a cluster, with the credentials of one user. Thread-safe. An error response becomes a {@link ServerRefused}. Any other
  * IOException means that there was no response; a write may have been stored then.
  */
 final class ServerClient implements AutoCloseable {
@@ -52,9 +58,15 @@ final class ServerClient implements AutoCloseable {
 
     private static final String RETRY_AFTER = "Retry-After";
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(10);
+    private static final String REFUSED_ADVICE =
+            " Is the server running? Set its address with --url or KEPTLOG_CLIENT_URL.";
+    private static final Set<Integer> UNAVAILABLE = Set.of(502, 503, 504);
 
     private final @Nullable SSLContext trust;
-    private final String base;
+    private final List<String> bases;
+    /** The index of the server that gets the next request. */
+    private final AtomicInteger current = new AtomicInteger();
+
     private final String authorization;
     private volatile @Nullable HttpClient http;
 
@@ -62,13 +74,29 @@ final class ServerClient implements AutoCloseable {
      * @param authorities PEM file with the CA certificates to trust; null = those of the Java runtime
      * @throws IOException the file cannot be read or contains no certificate
      */
-    ServerClient(URI server, String authorization, @Nullable Path authorities) throws IOException {
+    ServerClient(List<URI> servers, String authorization, @Nullable Path authorities) throws IOException {
         this.trust = authorities == null ? null : trusting(authorities);
-        if ("http".equals(server.getScheme()) && !isThisMachine(server.getHost())) {
-            System.err.println("Warning: without https, anyone on the network path to " + server.getHost()
+        List<String> remote = new ArrayList<>();
+        for (URI server : servers) {
+            try {
+                if ("http".equals(server.getScheme()) && !isThisMachine(server.getHost())) {
+                    remote.add(server.getHost());
+                }
+            } catch (UnknownHostException e) {
+                if (servers.size() == 1) {
+                    throw e;
+                }
+                // The name of a broker that is down may be unknown until it is back.
+                remote.add(server.getHost());
+            }
+        }
+        if (!remote.isEmpty()) {
+            System.err.println("Warning: without https, anyone on the network path to " + String.join(" or ", remote)
                     + " can read the password and the messages.");
         }
-        this.base = server.toString().replaceAll("/+$", "");
+        this.bases = servers.stream()
+                .map(server -> server.toString().replaceAll("/+$", ""))
+                .toList();
         this.authorization = authorization;
     }
 
@@ -90,7 +118,7 @@ final class ServerClient implements AutoCloseable {
                     .executor(Executors.newVirtualThreadPerTaskExecutor());
             if (trust != null) {
                 builder.sslContext(trust);
-            } else if (base.startsWith("http:")) {
+            } else if (bases.stream().allMatch(base -> base.startsWith("http:"))) {
                 // Without this placeholder, the client loads all ciphers and certificates of the Java runtime.
                 builder.sslContext(new SSLContext(null, null, "none") {}).sslParameters(new SSLParameters());
             }
@@ -136,29 +164,25 @@ final class ServerClient implements AutoCloseable {
 
     /** For requests that the server answers at once: an interrupt does not end this call. Long polls use {@link #send}. */
     JsonNode get(String path) throws IOException {
-        Answer answer;
-        try {
-            var connection = (HttpURLConnection) URI.create(base + path).toURL().openConnection();
-            if (trust != null && connection instanceof HttpsURLConnection encrypted) {
-                encrypted.setSSLSocketFactory(trust.getSocketFactory());
-            }
-            connection.setInstanceFollowRedirects(false);
-            connection.setConnectTimeout((int) CONNECT_TIMEOUT.toMillis());
-            connection.setReadTimeout((int) TIMEOUT.toMillis());
-            connection.setRequestProperty("Authorization", authorization);
-            int status = connection.getResponseCode();
-            try (InputStream body = status < HttpURLConnection.HTTP_BAD_REQUEST
-                    ? connection.getInputStream()
-                    : connection.getErrorStream()) {
-                answer = new Answer(
-                        status,
-                        connection.getHeaderField(RETRY_AFTER),
-                        body == null ? new byte[0] : body.readAllBytes());
-            }
-        } catch (IOException e) {
-            throw new IOException(noResponse(e), e);
+        return atAnyServer("GET", path, this::get).json();
+    }
+
+    private Answer get(URI target) throws IOException {
+        var connection = (HttpURLConnection) target.toURL().openConnection();
+        if (trust != null && connection instanceof HttpsURLConnection encrypted) {
+            encrypted.setSSLSocketFactory(trust.getSocketFactory());
         }
-        return answer.requireSuccess().json();
+        connection.setInstanceFollowRedirects(false);
+        connection.setConnectTimeout((int) CONNECT_TIMEOUT.toMillis());
+        connection.setReadTimeout((int) TIMEOUT.toMillis());
+        connection.setRequestProperty("Authorization", authorization);
+        int status = connection.getResponseCode();
+        try (InputStream body = status < HttpURLConnection.HTTP_BAD_REQUEST
+                ? connection.getInputStream()
+                : connection.getErrorStream()) {
+            return new Answer(
+                    status, connection.getHeaderField(RETRY_AFTER), body == null ? new byte[0] : body.readAllBytes());
+        }
     }
 
     JsonNode delete(String path) throws IOException, InterruptedException {
@@ -173,32 +197,80 @@ final class ServerClient implements AutoCloseable {
 
     Answer send(String method, String path, BodyPublisher body, Map<String, String> headers)
             throws IOException, InterruptedException {
-        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(base + path))
-                .timeout(TIMEOUT)
-                .header("Authorization", authorization)
-                .method(method, body);
-        headers.forEach(request::header);
-        HttpResponse<byte[]> response;
-        try {
-            response = http().send(request.build(), BodyHandlers.ofByteArray());
-        } catch (IOException e) {
-            throw new IOException(noResponse(e), e);
-        }
-        return new Answer(
-                        response.statusCode(),
-                        response.headers().firstValue(RETRY_AFTER).orElse(null),
-                        response.body())
-                .requireSuccess();
+        return atAnyServer(method, path, target -> {
+            HttpRequest.Builder request = HttpRequest.newBuilder(target)
+                    .timeout(TIMEOUT)
+                    .header("Authorization", authorization)
+                    .method(method, body);
+            headers.forEach(request::header);
+            HttpResponse<byte[]> response = http().send(request.build(), BodyHandlers.ofByteArray());
+            return new Answer(
+                    response.statusCode(),
+                    response.headers().firstValue(RETRY_AFTER).orElse(null),
+                    response.body());
+        });
     }
 
-    private String noResponse(IOException e) {
+    private interface Exchange<E extends Exception> {
+        Answer with(URI target) throws IOException, E;
+    }
+
+    /**
+     * Tries the servers in turn until one answers, but sends a write to the next one only if it has certainly not been sent. A server that
+     * fails or is unavailable also loses its turn, so that the caller's own retry goes to another.
+     */
+    private <E extends Exception> Answer atAnyServer(String method, String path, Exchange<E> exchange)
+            throws IOException, E {
+        List<String> failures = new ArrayList<>();
+        for (int index = current.get(); ; index = (index + 1) % bases.size()) {
+            Answer answer;
+            try {
+                answer = exchange.with(URI.create(bases.get(index) + path));
+            } catch (IOException e) {
+                passOver(index);
+                failures.add(noResponse(bases.get(index), e));
+                if (failures.size() == bases.size() || !(method.equals("GET") || wasNotSent(e))) {
+                    throw new IOException(String.join(" ", failures) + (isRefused(e) ? REFUSED_ADVICE : ""), e);
+                }
+                continue;
+            }
+            if (UNAVAILABLE.contains(answer.status())) {
+                passOver(index);
+            }
+            return answer.requireSuccess();
+        }
+    }
+
+    private void passOver(int index) {
+        current.compareAndSet(index, (index + 1) % bases.size());
+    }
+
+    private static boolean wasNotSent(IOException e) {
+        return e instanceof ConnectException
+                || e instanceof HttpConnectTimeoutException
+                || e instanceof NoRouteToHostException;
+    }
+
+    private static boolean isUnknownHost(IOException e) {
+        for (Throwable cause = e; cause != null; cause = cause.getCause()) {
+            if (cause instanceof UnknownHostException || cause instanceof UnresolvedAddressException) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private static boolean isRefused(IOException e) {
+        return e instanceof ConnectException && !isUnknownHost(e);
+    }
+
+    private static String noResponse(String base, IOException e) {
         String notConnected = "Can't connect to " + base + ": ";
-        if (e instanceof UnknownHostException) {
+        if (isUnknownHost(e)) {
             return notConnected + "unknown host.";
         }
-        if (e instanceof ConnectException) {
-            return notConnected
-                    + "connection refused. Is the server running? Set its address with --url or KEPTLOG_CLIENT_URL.";
+        if (isRefused(e)) {
+            return notConnected + "connection refused.";
         }
         for (Throwable cause = e; cause != null; cause = cause.getCause()) {
             if (cause instanceof CertPathBuilderException) {
@@ -231,7 +303,7 @@ final class ServerClient implements AutoCloseable {
 
     @Override
     public String toString() {
-        return base;
+        return bases.get(current.get());
     }
 
     @Override
@@ -265,8 +337,8 @@ final class ServerClient implements AutoCloseable {
 
     /** An error response with the code and reason from its body. */
     static final class ServerRefused extends IOException {
-        /** Too many requests, unavailable, timeout, no space. */
-        private static final Set<Integer> TRANSIENT = Set.of(429, 503, 504, 507);
+        /** Too many requests, a proxy without its server, unavailable, timeout, no space. */
+        private static final Set<Integer> TRANSIENT = Set.of(429, 502, 503, 504, 507);
 
         private final Answer answer;
         private final JsonNode body;

@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -22,6 +23,7 @@ import java.util.concurrent.Callable;
 import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ITypeConverter;
@@ -97,7 +99,9 @@ final class SharedOptions {
                 names = "--url",
                 order = LAST,
                 paramLabel = "URL",
-                description = "Address of the server. Default: KEPTLOG_CLIENT_URL, else " + DEFAULT_URL + ".")
+                description =
+                        "Address of the server, or of several brokers, separated by commas. Default: KEPTLOG_CLIENT_URL, else "
+                                + DEFAULT_URL + ".")
         private @Nullable String url;
 
         @Option(
@@ -150,8 +154,8 @@ final class SharedOptions {
          * @throws IOException a file cannot be read, or there is no password
          */
         ServerClient connect() throws IOException {
-            URI server = address();
-            return new ServerClient(server, authorization(server), authorities());
+            List<URI> servers = addresses();
+            return new ServerClient(servers, authorization(servers.getFirst()), authorities());
         }
 
         /** Whether an argument names the server. */
@@ -159,18 +163,18 @@ final class SharedOptions {
             return url != null || profile != null;
         }
 
-        URI address() throws IOException {
+        List<URI> addresses() throws IOException {
             applyProfile();
-            return url();
+            return urls();
         }
 
-        /** Call {@link #address} first, which reads the profile. */
+        /** Call {@link #addresses} first, which reads the profile. */
         @Nullable
         Path authorities() {
             return caFile != null ? caFile : variable("CA_FILE").map(Path::of).orElse(null);
         }
 
-        /** Options win over the profile. A secret only goes to the server of its profile. */
+        /** Options win over the profile. A secret only goes to the servers of its profile. */
         private void applyProfile() throws IOException {
             String name = profile != null ? profile : variable("PROFILE").orElse(null);
             if (name == null && (url != null || variable("URL").isPresent())) {
@@ -178,7 +182,8 @@ final class SharedOptions {
             }
             Profiles profiles = Profiles.load(environment);
             Profile saved = name == null ? profiles.current() : profiles.get(name);
-            boolean isItsServer = url == null || url.equals(saved.url());
+            boolean isItsServer =
+                    url == null || (saved.url() != null && parse(saved.url()).containsAll(parse(url)));
             url = url != null ? url : saved.url();
             caFile = caFile != null ? caFile : saved.caFile();
             if (isItsServer && username == null && passwordFile == null && tokenFile == null) {
@@ -191,7 +196,11 @@ final class SharedOptions {
         /** These options as a profile. */
         Profile profile() throws IOException {
             return new Profile(
-                    url().toString(), username, absolute(passwordFile), absolute(tokenFile), absolute(caFile));
+                    urls().stream().map(URI::toString).collect(Collectors.joining(",")),
+                    username,
+                    absolute(passwordFile),
+                    absolute(tokenFile),
+                    absolute(caFile));
         }
 
         private static @Nullable Path absolute(@Nullable Path file) throws IOException {
@@ -201,8 +210,19 @@ final class SharedOptions {
             return file == null ? null : file.toAbsolutePath().normalize();
         }
 
-        private URI url() throws IOException {
-            String given = url != null ? url : variable("URL").orElse(DEFAULT_URL);
+        private List<URI> urls() throws IOException {
+            return parse(url != null ? url : variable("URL").orElse(DEFAULT_URL));
+        }
+
+        private static List<URI> parse(String list) throws IOException {
+            List<URI> servers = new ArrayList<>();
+            for (String one : list.split(",", -1)) {
+                servers.add(parseOne(one.strip()));
+            }
+            return servers;
+        }
+
+        private static URI parseOne(String given) throws IOException {
             try {
                 URI server = URI.create(given);
                 if (server.getHost() != null && SCHEMES.contains(String.valueOf(server.getScheme()))) {
@@ -447,6 +467,13 @@ final class SharedOptions {
                 }
                 throw e;
             }
+        }
+
+        /** Like {@link #partitions}, and warns of damage. */
+        int[] partitionsToRead(ServerClient client, @Nullable Integer partition) throws IOException {
+            int[] partitions = partitions(client, partition);
+            warnOfProblems(client);
+            return partitions;
         }
 
         /** Counts and the newest messages end where damage begins, so they look fine without this. */

@@ -3,8 +3,6 @@ package io.keptlog.cli;
 
 import io.keptlog.cli.ReadOptions.PartitionReader;
 import io.keptlog.cli.ServerClient.Answer;
-import io.keptlog.cli.ServerClient.Backoff;
-import io.keptlog.cli.ServerClient.ServerRefused;
 import io.keptlog.cli.SharedOptions.ServerCommand;
 import io.keptlog.cli.SharedOptions.TopicName;
 import java.io.IOException;
@@ -14,11 +12,7 @@ import java.time.format.DateTimeParseException;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletionService;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorCompletionService;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
+import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -31,11 +25,7 @@ import tools.jackson.databind.JsonNode;
         description = "Prints the newest messages of a topic and then new ones until you stop it. Stores no offset.",
         footer = ServerCommand.EXIT_CODES)
 final class TailCommand extends ServerCommand {
-    /** Each partition takes a connection. */
-    private static final int PARTITIONS_MAX = 64;
-
     private static final int BATCH = 1_000;
-    private static final long WAIT_MILLIS = 20_000;
 
     @Mixin
     private final TopicName topic = new TopicName();
@@ -66,54 +56,26 @@ final class TailCommand extends ServerCommand {
     @Mixin
     private final ReadOptions options = new ReadOptions();
 
+    private final Follower follower = new Follower();
+
     @Override
     protected void run(ServerClient client) throws IOException, InterruptedException {
         if (last < 0 || last > BATCH) {
             throw new Misuse("--last must be between 0 and " + BATCH + ".");
         }
         StandardOutput.interruptWhenClosed();
-        int[] partitions = topic.partitions(client, options.partition);
-        if (partitions.length > PARTITIONS_MAX) {
+        int[] partitions = follower.retried(isRetry -> topic.partitionsToRead(client, options.partition));
+        if (partitions.length > Follower.CONNECTIONS_MAX) {
             throw new Misuse("Topic " + topic + " has " + partitions.length + " partitions, more than the "
-                    + PARTITIONS_MAX + " that can be read at once. Choose one with --partition.");
-        }
-        topic.warnOfProblems(client);
-        List<PartitionReader> readers = new ArrayList<>();
-        for (int one : partitions) {
-            readers.add(new PartitionReader(client, topic.path(), one, options.persisted, start()));
+                    + Follower.CONNECTIONS_MAX + " that can be read at once. Choose one with --partition.");
         }
         var left = new AtomicLong(options.count());
-        try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
-            CompletionService<Boolean> ended = new ExecutorCompletionService<>(threads);
-            readers.forEach(reader -> ended.submit(() -> follow(client, reader, left)));
-            try {
-                awaitAll(ended, readers.size());
-            } finally {
-                threads.shutdownNow();
-            }
+        List<Callable<Boolean>> tasks = new ArrayList<>();
+        for (int one : partitions) {
+            var reader = new PartitionReader(client, topic.path(), one, options.persisted, start());
+            tasks.add(() -> follow(client, reader, left));
         }
-    }
-
-    /** Without --follow, a damaged partition fails the command only after the others are printed. */
-    private void awaitAll(CompletionService<Boolean> ended, int partitions) throws IOException, InterruptedException {
-        ServerRefused damage = null;
-        boolean enough = false;
-        for (int i = 0; i < partitions && !enough; i++) {
-            try {
-                enough = ended.take().get();
-            } catch (ExecutionException e) {
-                if (!follow && e.getCause() instanceof ServerRefused refused && refused.isDamage()) {
-                    damage = refused;
-                } else if (e.getCause() instanceof IOException failure) {
-                    throw failure;
-                } else {
-                    throw e.getCause() instanceof RuntimeException failure ? failure : new IllegalStateException(e);
-                }
-            }
-        }
-        if (damage != null) {
-            throw damage;
-        }
+        Follower.runAll(tasks, !follow);
     }
 
     /** Where to begin, as in the query of a poll. */
@@ -146,59 +108,39 @@ final class TailCommand extends ServerCommand {
     /** Prints one partition. Returns true when --count is reached, false at the end of the partition. */
     private boolean follow(ServerClient client, PartitionReader reader, AtomicLong left)
             throws IOException, InterruptedException {
-        var backoff = new Backoff();
-        boolean first = true;
-        boolean away = false;
         // A reply is limited in size, so the first may end before the newest message.
         long newest = Long.MAX_VALUE;
-        while (true) {
-            try {
-                boolean ofNewest = first && from == null;
-                JsonNode reply =
-                        reader.read(ofNewest ? Math.max(1, last) : BATCH, first || !follow || away ? 0 : WAIT_MILLIS);
-                if (away) {
-                    System.err.println("Partition " + reader.partition() + ": connected again");
-                    away = false;
-                }
-                backoff.reset();
-                boolean empty =
-                        reply.path("messages").isEmpty() && !reply.path("gap").isObject();
-                if (show(reply, left, ofNewest)) {
-                    return true;
-                }
-                if (ofNewest) {
-                    newest = reply.path("current_offset").asLong();
-                } else if (first && empty && !"first".equals(from)) {
-                    sayWhereItEnds(client, reader.partition());
-                }
-                if (!follow && empty) {
-                    return false;
-                }
-                if (!follow && reader.next() > newest) {
-                    // A damaged partition seems to end where its damage begins. Only reading further tells.
-                    reader.read(1, 0);
-                    return false;
-                }
-                first = false;
-            } catch (ServerRefused e) {
-                if (!e.isTransient()) {
-                    throw e;
-                }
-                backoff.pause(e.retryAfterMillis());
-            } catch (IOException e) {
-                if (!away) {
-                    System.err.println("Partition " + reader.partition() + ": no reply from " + client
-                            + ", retrying from offset " + reader.next());
-                    away = true;
-                }
-                backoff.pause(0);
+        for (boolean first = true; ; first = false) {
+            boolean ofNewest = first && from == null;
+            JsonNode reply = read(reader, ofNewest ? Math.max(1, last) : BATCH, follow && !first);
+            boolean empty =
+                    reply.path("messages").isEmpty() && !reply.path("gap").isObject();
+            if (show(reply, left, ofNewest)) {
+                return true;
+            }
+            if (ofNewest) {
+                newest = reply.path("current_offset").asLong();
+            } else if (first && empty && !"first".equals(from)) {
+                sayWhereItEnds(client, reader.partition());
+            }
+            if (!follow && empty) {
+                return false;
+            }
+            if (!follow && reader.next() > newest) {
+                // A damaged partition seems to end where its damage begins. Only reading further tells.
+                read(reader, 1, false);
+                return false;
             }
         }
     }
 
+    private JsonNode read(PartitionReader reader, int count, boolean wait) throws IOException, InterruptedException {
+        return follower.retried(isRetry -> reader.read(count, wait && !isRetry ? Follower.WAIT_MILLIS : 0));
+    }
+
     private void sayWhereItEnds(ServerClient client, int partition) throws IOException, InterruptedException {
         var newest = new PartitionReader(client, topic.path(), partition, options.persisted, "kind=last");
-        boolean empty = newest.read(1, 0).path("messages").isEmpty();
+        boolean empty = read(newest, 1, false).path("messages").isEmpty();
         System.err.println("Partition " + partition + " has nothing from " + from + " on: it "
                 + (empty ? "is empty." : "ends at offset " + (newest.next() - 1) + ".")
                 + (follow ? " Waiting for new messages to get there." : ""));

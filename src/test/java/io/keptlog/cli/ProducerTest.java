@@ -50,7 +50,7 @@ class ProducerTest {
         });
         server.start();
         client = new ServerClient(
-                URI.create("http://127.0.0.1:" + server.getAddress().getPort()), "Basic x", null);
+                List.of(URI.create("http://127.0.0.1:" + server.getAddress().getPort())), "Basic x", null);
     }
 
     @AfterEach

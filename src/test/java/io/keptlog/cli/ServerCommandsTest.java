@@ -17,26 +17,43 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 
 /** What commands send and print, against a server with prepared replies. */
+@Timeout(value = 3, unit = TimeUnit.MINUTES)
 class ServerCommandsTest {
+    /** Instead of a status: the server closes the connection, or never replies. */
+    private static final int BREAK = 0;
+
+    private static final int SILENCE = -1;
+    /** No server listens on this port. */
+    private static final String REFUSING = "http://127.0.0.1:1";
+
+    private static final String FOLLOW = "consume shop orders --consumer c --follow --count ";
+    private static final String BUSY = "{'code': 'transient_not_accepted', 'reason': 'No owner.'}";
     private static final String NOT_FOUND = "{\"id\":20,\"code\":\"not_found\",\"reason\":\"No such thing.\"}";
     private static final String DAMAGED = "{'code': 'partition_damaged', 'reason': 'offset 5 cannot be read'}";
     private static final String NEWEST =
             "{'current_offset': 4, 'messages': [{'header': {'offset': 4, 'timestamp': 0}, 'payload': 'cmFpbg=='}]}";
     private static final String EMPTY = "{'current_offset': 4, 'messages': []}";
+    private static final String CUT =
+            "{'messages': [], 'gap': {'from_offset': 2, 'to_offset': 5, 'reason': 'recovery'}}";
 
     private record Reply(int status, String body) {}
 
     private record Run(int exitCode, String out, String err) {}
 
     private final Map<String, Reply> replies = new LinkedHashMap<>();
+    private final List<Map.Entry<String, Reply>> singleReplies = new CopyOnWriteArrayList<>();
     private final List<JsonNode> sent = new CopyOnWriteArrayList<>();
     private HttpServer server;
     private Path directory;
@@ -46,6 +63,7 @@ class ServerCommandsTest {
         directory = temporary;
         server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.createContext("/", this::answer);
+        server.setExecutor(Executors.newVirtualThreadPerTaskExecutor());
         server.start();
         reply("/streams/shop/topics/orders$", 200, "{'partitions_count': 1}");
     }
@@ -86,6 +104,136 @@ class ServerCommandsTest {
         reply("value=5", 200, EMPTY);
         assertThat(run("consume shop orders --consumer c --no-store"))
                 .isEqualTo(new Run(0, "rain\n", "Partition 0 is missing offset 3 (damage)\n"));
+    }
+
+    @Test
+    void aFollowingConsumerOutlastsAnOutageAndMentionsItOnce() throws IOException {
+        replyOnce("kind=first", 503, BUSY);
+        for (int i = 0; i < 3; i++) {
+            replyOnce("kind=first", BREAK, "{}");
+        }
+        replyOnce("kind=first", 504, BUSY);
+        replyOnce("kind=first", 502, "{}");
+        reply("kind=first", 200, NEWEST);
+        reply("/consumer-offsets$", 200, "{}");
+        Run run = run(FOLLOW + 1);
+        assertThat(run.out()).isEqualTo("rain\n");
+        assertThat(run.err())
+                .containsOnlyOnce("No owner. Retrying")
+                .endsWith("Reading again.\n")
+                .hasLineCount(2);
+        assertThat(storedOffsets()).containsExactly("0/4");
+    }
+
+    @Test
+    void aFollowingConsumerRetriesItsFirstRequestsAndTheStoringOfItsOffset() throws IOException {
+        replyOnce("orders$", 503, BUSY);
+        replyOnce("/consumer-offsets\\?", 503, BUSY);
+        replyOnce("/consumer-offsets$", 504, BUSY);
+        reply("/consumer-offsets\\?", 200, "{'stored_offset': 3}");
+        reply("/consumer-offsets$", 200, "{}");
+        reply("value=4", 200, NEWEST);
+        reply("value=5", 200, NEWEST.replace('4', '5'));
+        assertThat(run(FOLLOW + 2)).returns(0, Run::exitCode).returns("rain\nrain\n", Run::out);
+        assertThat(storedOffsets()).containsExactly("0/4", "0/4", "0/5");
+    }
+
+    @Test
+    void aPartitionThatFailsOverDoesNotHoldUpTheOthers() throws IOException {
+        reply("/streams/shop/topics/orders$", 200, "{'partitions_count': 3}");
+        reply("partition_id=0", 503, BUSY);
+        reply("partition_id=1", SILENCE, "{}");
+        reply("kind=first", 200, NEWEST);
+        reply("value=5", 200, NEWEST.replace('4', '5'));
+        reply("/consumer-offsets$", 200, "{}");
+        assertThat(run(FOLLOW + 2)).returns(0, Run::exitCode).returns("rain\nrain\n", Run::out);
+        assertThat(storedOffsets()).containsExactly("2/4", "2/5");
+    }
+
+    @Test
+    void partitionsThatShareACountStoreExactlyWhatWasPrinted() throws IOException {
+        reply("/streams/shop/topics/orders$", 200, "{'partitions_count': 100}");
+        reply("kind=first", 200, "{'messages': [{'header': {'offset': 0}}, {'header': {'offset': 1}}]}");
+        reply("value=", 200, EMPTY);
+        reply("/consumer-offsets$", 200, "{}");
+        assertThat(run(FOLLOW + 151).out()).hasSize(151);
+        assertThat(sent.stream()
+                        .mapToInt(body -> body.path("offset").asInt() + 1)
+                        .sum())
+                .isEqualTo(151);
+    }
+
+    @Test
+    void anOffsetIsNotStoredAgainAfterARecoveryHasRemovedItsMessage() throws IOException {
+        reply("kind=first", 200, NEWEST);
+        replyOnce("/consumer-offsets$", 503, BUSY);
+        reply("/consumer-offsets$", 200, "{}");
+        reply("value=5", 200, CUT);
+        reply("value=2", 200, NEWEST.replace('4', '2'));
+        assertThat(run(FOLLOW + 2).exitCode()).isZero();
+        assertThat(storedOffsets()).containsExactly("0/4", "0/2");
+    }
+
+    @Test
+    void afterARecoveryAReaderContinuesAtTheCut() throws IOException {
+        reply("kind=last", 200, NEWEST);
+        replyOnce("value=5", 200, CUT);
+        reply("value=2", 200, NEWEST.replace('4', '2'));
+        assertThat(run("tail shop orders --count 2"))
+                .isEqualTo(new Run(0, "rain\nrain\n", "Partition 0 is missing offsets 2 to 4 (recovery)\n"));
+    }
+
+    private List<String> storedOffsets() {
+        return sent.stream()
+                .map(body -> body.path("partition_id") + "/" + body.path("offset"))
+                .toList();
+    }
+
+    @Test
+    void requestsGoToTheFirstOfSeveralServersThatAcceptsTheConnection() throws IOException {
+        reply("/streams$", 200, "{'name': 'shop'}");
+        reply("/liveness", 200, "{}");
+        for (String command : List.of("topic show shop orders", "stream create shop", "health")) {
+            assertThat(run(command, REFUSING + "," + url()).exitCode())
+                    .as(command)
+                    .isZero();
+        }
+        assertThat(sent).hasSize(1);
+        assertThat(run("stream list", REFUSING + ",http://127.0.0.1:2").err())
+                .contains(REFUSING + ": connection refused", "127.0.0.1:2: connection refused")
+                .containsOnlyOnce("Is the server running?");
+        assertThat(run("stream list", url() + ",").err()).contains("Invalid server URL ''");
+    }
+
+    @Test
+    void aWriteThatMayHaveBeenStoredIsNotSentToTheNextServer() throws IOException {
+        reply("/streams$", BREAK, "{}");
+        assertThat(run("stream create shop", url() + "," + url()).err()).startsWith("No reply from");
+        assertThat(sent).hasSize(1);
+    }
+
+    @Test
+    void aSafeRetryGoesToTheNextServer() throws IOException {
+        reply("^/cut-off/", 503, BUSY);
+        reply("^/dying/", BREAK, "{}");
+        reply("^/streams/.*/messages", 201, "{}");
+        String servers = url() + "/cut-off," + url() + "/dying," + url();
+        assertThat(run("produce shop orders --partition 0 --retry-for 2m " + file("x"), servers)
+                        .exitCode())
+                .isZero();
+    }
+
+    @Test
+    void aNewUserIsCheckedBeforeThePasswordIsAskedFor() throws IOException {
+        reply("/users/ada", 200, "{'id': 1}");
+        reply("/users/bob", 403, "{'code': 'unauthorized'}");
+        assertThat(run("user create ab").err()).contains("3 to 50 bytes");
+        assertThat(run("user create ada").err()).contains("already exists");
+        assertThat(run("user create bob").err()).contains("unauthorized");
+        assertThat(run("user create eve --permissions " + file("{\"streams\": {\"shpo\": {}}}"))
+                        .err())
+                .contains("'shpo'");
+        assertThat(run("user create eve").err()).contains("No password for the new user");
     }
 
     @Test
@@ -226,20 +374,32 @@ class ServerCommandsTest {
         replies.put(pattern, new Reply(status, json(body).toString()));
     }
 
+    /** Takes precedence over {@link #reply}, for one request. */
+    private void replyOnce(String pattern, int status, String body) {
+        singleReplies.add(Map.entry(pattern, new Reply(status, json(body).toString())));
+    }
+
+    private synchronized Reply replyTo(String request) {
+        var found = Stream.concat(singleReplies.stream(), replies.entrySet().stream())
+                .filter(one -> Pattern.compile(one.getKey()).matcher(request).find())
+                .findFirst();
+        found.ifPresent(singleReplies::remove);
+        return found.map(Map.Entry::getValue).orElse(new Reply(404, NOT_FOUND));
+    }
+
     private void answer(HttpExchange exchange) throws IOException {
         String body = new String(exchange.getRequestBody().readAllBytes(), UTF_8);
         if (body.startsWith("{")) {
             sent.add(Output.JSON.readTree(body));
         }
-        Reply reply = replies.entrySet().stream()
-                .filter(one -> Pattern.compile(one.getKey())
-                        .matcher(exchange.getRequestURI().toString())
-                        .find())
-                .map(Map.Entry::getValue)
-                .findFirst()
-                .orElse(new Reply(404, NOT_FOUND));
-        exchange.sendResponseHeaders(reply.status(), 0);
-        exchange.getResponseBody().write(reply.body().getBytes(UTF_8));
+        Reply reply = replyTo(exchange.getRequestURI().toString());
+        if (reply.status() == SILENCE) {
+            return;
+        }
+        if (reply.status() != BREAK) {
+            exchange.sendResponseHeaders(reply.status(), 0);
+            exchange.getResponseBody().write(reply.body().getBytes(UTF_8));
+        }
         exchange.close();
     }
 
@@ -255,9 +415,16 @@ class ServerCommandsTest {
         return Files.writeString(Files.createTempFile(directory, "file", null), content);
     }
 
+    private String url() {
+        return "http://127.0.0.1:" + server.getAddress().getPort();
+    }
+
     private Run run(String command) throws IOException {
-        return runAlone(command + " --token-file " + file("token") + " --url http://127.0.0.1:"
-                + server.getAddress().getPort());
+        return run(command, url());
+    }
+
+    private Run run(String command, String url) throws IOException {
+        return runAlone(command + " --token-file " + file("token") + " --url " + url);
     }
 
     private static Run runAlone(String command) {

@@ -98,6 +98,22 @@ class ServerOptionsTest {
         assertThat(Profiles.load(home).all()).isEmpty();
     }
 
+    @Test
+    void aProfileHasSeveralServersAndItsSecretGoesToEachOfThem() throws IOException {
+        Path token = Files.writeString(directory.resolve("token"), "prod\n");
+        Map<String, String> home = Map.of("XDG_CONFIG_HOME", directory.toString());
+        var asking = new Asking(home);
+        new CommandLine(asking)
+                .parseArgs("--url", "http://127.0.0.1:1, http://127.0.0.1:2", "--token-file", token.toString());
+        Profiles.load(home).put("prod", asking.server.profile());
+        assertThat(Profiles.load(home).current().url()).isEqualTo("http://127.0.0.1:1,http://127.0.0.1:2");
+        assertThat(connected(home)).isEqualTo("http://127.0.0.1:1 Bearer prod");
+        assertThat(connected(home, "--profile", "prod", "--url", "http://127.0.0.1:2"))
+                .isEqualTo("http://127.0.0.1:2 Bearer prod");
+        assertThatThrownBy(() -> connected(home, "--profile", "prod", "--url", "http://127.0.0.1:2,http://127.0.0.1:3"))
+                .hasMessageContaining("No password or token");
+    }
+
     private static String connected(Map<String, String> environment, String... arguments) throws IOException {
         var asking = new Asking(environment);
         new CommandLine(asking).parseArgs(arguments);
