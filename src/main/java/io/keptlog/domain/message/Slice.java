@@ -66,7 +66,7 @@ public record Slice(
      * Messages that a reader expected but that no longer exist.
      *
      * @param fromOffset first missing offset
-     * @param toOffset exclusive; reading continues here
+     * @param toOffset exclusive. Reading continues here, except after a recovery: new messages get the offsets from {@code fromOffset} on
      */
     public record Gap(long fromOffset, long toOffset, Reason reason) {
         public enum Reason {
