@@ -218,6 +218,7 @@ class PasswordCheckTest {
     void aFloodFromOneAddressDelaysALoginFromAnotherByNoMoreThanTheHashesThatHadBegun() throws Exception {
         var pbkdf2 = new Pbkdf2Passwords();
         var done = new AtomicInteger();
+        var doneWithOwner = new AtomicInteger();
         var counting = new PasswordHashing() {
             @Override
             public String hash(String password) {
@@ -229,7 +230,10 @@ class PasswordCheckTest {
                 try {
                     return pbkdf2.matches(password, hash);
                 } finally {
-                    done.incrementAndGet();
+                    int count = done.incrementAndGet();
+                    if (password.equals("secret")) {
+                        doneWithOwner.set(count);
+                    }
                 }
             }
         };
@@ -242,10 +246,12 @@ class PasswordCheckTest {
                 String guess = "wrong " + i;
                 threads.execute(() -> answer(busy, name, guess, "192.0.2.1"));
             }
-            await().until(() -> done.get() > 0);
+            await().atMost(Duration.ofSeconds(60)).until(() -> done.get() > 0);
             int before = done.get();
             assertThat(answer(busy, "iggy", "secret", "192.0.2.2")).isEqualTo("iggy");
-            assertThat(done.get() - before).as("hashes, with the owner's own").isLessThanOrEqualTo(4);
+            assertThat(doneWithOwner.get() - before)
+                    .as("hashes, with the owner's own")
+                    .isBetween(1, 4);
         }
     }
 }

@@ -76,7 +76,8 @@ class DeferredPollTest {
         root.offset(topic, 0, "7").refused(404);
         root.produce(topic, 0, "b");
         assertThat(result(poll).payloads()).containsExactly("a", "b");
-        await().until(() -> root.offset(topic, 0, "7").status() == 200);
+        await().atMost(Duration.ofSeconds(60))
+                .until(() -> root.offset(topic, 0, "7").status() == 200);
         root.offset(topic, 0, "7").has("/stored_offset", 1);
     }
 

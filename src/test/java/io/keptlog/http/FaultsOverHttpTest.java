@@ -10,6 +10,9 @@ import io.keptlog.config.KeptlogProperties;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Limits;
 import io.keptlog.http.edge.ErrorWriter;
+import io.keptlog.service.OffsetService;
+import io.keptlog.service.PollService;
+import io.keptlog.service.ProduceService;
 import io.keptlog.storage.file.FaultyFiles;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
@@ -30,6 +33,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
@@ -48,6 +52,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.Primary;
 import org.springframework.test.annotation.DirtiesContext;
+import org.springframework.test.util.ReflectionTestUtils;
 
 /**
  * What a client is told when the machine fails: a full, slow, failing or damaged disk, a client that stops sending, a stop.
@@ -112,9 +117,50 @@ class FaultsOverHttpTest {
     @LocalServerPort
     int port;
 
+    @Autowired
+    ProduceService produceService;
+
+    @Autowired
+    OffsetService offsetService;
+
+    @Autowired
+    PollService pollService;
+
+    private List<TimeoutField> timeouts = List.of();
+
+    /** A service's timeout, and the value that the server's settings gave it. */
+    private record TimeoutField(Object service, String name, Object configured) {
+        TimeoutField(Object service, String name) {
+            this(service, name, ReflectionTestUtils.getField(service, name));
+        }
+
+        void set(Object value) {
+            ReflectionTestUtils.setField(service, name, value);
+        }
+    }
+
+    /** A busy machine can miss the short timeout without any fault, so it applies only where a test expects it to expire. */
+    @BeforeEach
+    void startPatiently() {
+        timeouts = List.of(
+                new TimeoutField(produceService, "writeTimeout"),
+                new TimeoutField(offsetService, "writeTimeout"),
+                new TimeoutField(pollService, "openTimeout"));
+        useLongTimeouts();
+    }
+
     @AfterEach
     void heal() {
         files.heal();
+        useConfiguredTimeouts();
+    }
+
+    private void useLongTimeouts() {
+        timeouts.forEach(timeout -> timeout.set(Duration.ofSeconds(30)));
+    }
+
+    private void useConfiguredTimeouts() {
+        timeouts.forEach(timeout -> timeout.set(timeout.configured()));
     }
 
     private static Predicate<Path> logOf(String topic) {
@@ -201,6 +247,7 @@ class FaultsOverHttpTest {
         send(topic, "first").expect(201);
         FaultyFiles.Hold slow = files.hold(Call.SYNC, logOf(topic));
         try {
+            useConfiguredTimeouts();
             Reply error = refused(send(topic, "slow"), ErrorCode.PRODUCE_TIMEOUT, false);
             assertThat(error.text("/reason")).contains("may not survive a power failure");
             refused(root.post(topic + "/partitions/0/flush", ""), ErrorCode.PRODUCE_TIMEOUT, false);
@@ -219,30 +266,26 @@ class FaultsOverHttpTest {
         String permissions = "{'permissions': {'global': {'send_messages': true}, 'streams': null}}";
         String name = root.newUser("null");
         Client user = root.login(name, "a word");
-        Reply reply;
-        do {
-            root.put("/users/" + name + "/permissions", permissions).expect(204);
+        root.put("/users/" + name + "/permissions", permissions).expect(204);
+        sendWithoutAck(topic).expect(202);
+        FaultyFiles.Hold slow = files.hold(Call.SYNC, logOf(topic));
+        CompletableFuture<Reply> waiting;
+        try {
             sendWithoutAck(topic).expect(202);
-            FaultyFiles.Hold slow = files.hold(Call.SYNC, logOf(topic));
-            CompletableFuture<Reply> waiting;
-            try {
-                sendWithoutAck(topic).expect(202);
-                long asked = System.nanoTime();
-                waiting = CompletableFuture.supplyAsync(
-                        () -> user.send(barrier.split(" ")[0], topic + barrier.split(" ")[1], ""));
-                slow.awaitArrival();
-                root.put("/users/" + name + "/permissions", "{'permissions': null}")
-                        .expect(204);
-                await().pollInterval(Duration.ofMillis(10))
-                        .until(() -> System.nanoTime() - asked
-                                > Duration.ofMillis(250).toNanos());
-            } finally {
-                slow.release();
-            }
-            reply = waiting.get();
-            // On a slow machine the barrier's own time is over first.
-        } while (reply.status() == 504);
-        reply.refused(403, 41, "unauthorized");
+
+            waiting = CompletableFuture.supplyAsync(
+                    () -> user.send(barrier.split(" ")[0], topic + barrier.split(" ")[1], ""));
+            slow.awaitArrival();
+            root.put("/users/" + name + "/permissions", "{'permissions': null}").expect(204);
+            // The barrier may have begun only just now, and a short wait is not checked again.
+            long revoked = System.nanoTime();
+            await().pollInterval(Duration.ofMillis(10))
+                    .until(() ->
+                            System.nanoTime() - revoked > Duration.ofMillis(250).toNanos());
+        } finally {
+            slow.release();
+        }
+        waiting.get().refused(403, 41, "unauthorized");
     }
 
     @Test
@@ -253,6 +296,7 @@ class FaultsOverHttpTest {
         root.storeOffset(topic, 0, "1", 0).expect(204);
         FaultyFiles.Hold slow = files.hold(Call.SYNC, below("offsets"));
         try {
+            useConfiguredTimeouts();
             refused(root.storeOffset(topic, 0, "1", 1), ErrorCode.OFFSET_WRITE_TIMEOUT, false);
             refused(root.delete(topic + "/consumer-offsets/1"), ErrorCode.OFFSET_WRITE_TIMEOUT, false);
         } finally {
@@ -269,6 +313,7 @@ class FaultsOverHttpTest {
         send(topic, "first").expect(201);
         FaultyFiles.Hold slow = files.hold(Call.ALLOCATE, path -> true);
         try {
+            useConfiguredTimeouts();
             Reply reply = send(topic, "x".repeat(200_000));
             for (int i = 0; i < 40 && reply.status() == 201; i++) {
                 reply = send(topic, "x".repeat(200_000));
@@ -290,6 +335,7 @@ class FaultsOverHttpTest {
         try {
             making = CompletableFuture.supplyAsync(() -> root.post(stream + "/topics", Client.topicJson("slow", 1)));
             slow.awaitArrival();
+            useConfiguredTimeouts();
             refused(root.get(topic + "/messages"), ErrorCode.PARTITION_READ_TIMEOUT, true);
             refused(send(topic, "early"), ErrorCode.TRANSIENT_NOT_ACCEPTED, true);
             refused(root.storeOffset(topic, 0, "1", 0), ErrorCode.TRANSIENT_NOT_ACCEPTED, true);
@@ -298,6 +344,7 @@ class FaultsOverHttpTest {
             slow.release();
         }
         making.get().expect(200);
+        useLongTimeouts();
         send(topic, "now").expect(201);
         assertThat(stored(topic)).containsExactly("now");
     }

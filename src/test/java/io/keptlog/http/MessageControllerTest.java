@@ -8,6 +8,7 @@ import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.RawSocket;
 import io.keptlog.system.harness.Reply;
 import java.math.BigInteger;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
@@ -399,7 +400,8 @@ class MessageControllerTest {
         assertThat(root.poll(topic, "kind=next&consumer_id=7&count=2&auto_commit=true")
                         .offsets())
                 .containsExactly(0L, 1L);
-        await().until(() -> root.offset(topic, 0, "7").status() == 200);
+        await().atMost(Duration.ofSeconds(60))
+                .until(() -> root.offset(topic, 0, "7").status() == 200);
         assertThat(root.poll(topic, "kind=n&consumer_id=7&count=2").offsets()).containsExactly(2L, 3L);
         assertThat(root.poll(topic, "kind=next&consumer_id=other&count=2").offsets())
                 .containsExactly(0L, 1L);

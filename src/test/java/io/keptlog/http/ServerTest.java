@@ -27,6 +27,7 @@ import org.springframework.context.annotation.Import;
             "keptlog.root-password=" + Client.PASSWORD,
             "keptlog.data-dir=target/test-data/server-test-${random.uuid}",
             "keptlog.retention-interval=1d",
+            "keptlog.write-timeout=30s",
             "keptlog.live.heartbeat=200ms",
             "keptlog.live.stall-timeout=2s",
             "keptlog.live.max-readers-per-user=" + ServerTest.LIVE_READERS_PER_USER,

@@ -117,7 +117,8 @@ class SystemControllerTest {
         assertThat(first.text()).contains("# TYPE http_requests counter\n").endsWith("# EOF\n");
         root.newStream();
         assertThat(value(root.get("/metrics"), "streams")).isEqualTo(value(first, "streams") + 1);
-        await().until(() -> value(root.get("/metrics"), "http_requests_total") > value(first, "http_requests_total"));
+        await().atMost(Duration.ofSeconds(60))
+                .until(() -> value(root.get("/metrics"), "http_requests_total") > value(first, "http_requests_total"));
     }
 
     private static long value(Reply metrics, String name) {

@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
@@ -80,7 +81,8 @@ class TokenControllerTest {
         create("later", "60000000");
         assertThat(user.get(TOKENS).number("/0/expiry_at") - before).isBetween(60_000_000L, 120_000_000L);
         String brief = create("brief", "50000");
-        await().until(() -> by(brief).get("/users/me").status() == 401);
+        await().atMost(Duration.ofSeconds(60))
+                .until(() -> by(brief).get("/users/me").status() == 401);
         by(brief).get("/users/me").refused(401, 53, "invalid_personal_access_token");
         login(brief).refused(401, 53, "invalid_personal_access_token");
         assertThat(user.get(TOKENS).json()).hasSize(2);

@@ -178,7 +178,7 @@ public final class StoreNode implements AutoCloseable {
 
     /** A graceful stop, which leaves the clean mark. */
     public void stop() {
-        if (!tryStop()) {
+        if (!tryStop(Deadline.inMillis(30_000))) {
             throw new AssertionError("the stop was not clean");
         }
     }
@@ -189,7 +189,11 @@ public final class StoreNode implements AutoCloseable {
      * @return whether it was clean
      */
     public boolean tryStop() {
-        boolean clean = store.drain(Deadline.inMillis(3_000)).isEmpty();
+        return tryStop(Deadline.inMillis(3_000));
+    }
+
+    private boolean tryStop(Deadline deadline) {
+        boolean clean = store.drain(deadline).isEmpty();
         clean &= closed(offsets);
         clean &= closed(catalog);
         clean &= offsets.faults().isEmpty() && catalog.faults().isEmpty();

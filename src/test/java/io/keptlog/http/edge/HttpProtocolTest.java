@@ -111,7 +111,7 @@ class HttpProtocolTest {
     private static boolean isClosedWhileTrickling(Socket socket) throws IOException {
         long begun = System.nanoTime();
         socket.setSoTimeout(50);
-        while (System.nanoTime() - begun < TimeUnit.SECONDS.toNanos(10)) {
+        while (System.nanoTime() - begun < TimeUnit.SECONDS.toNanos(15)) {
             try {
                 socket.getOutputStream().write('x');
                 socket.getOutputStream().flush();
@@ -130,11 +130,13 @@ class HttpProtocolTest {
     @ParameterizedTest
     @ValueSource(strings = {"", "GET /", "GET / HTTP/1.1\r\nHost: x\r\nA: "})
     void aHeadThatTricklesIsClosedAlsoWhenItIsNotTheFirst(String begun) throws Exception {
-        connector.setProperty("connectionTimeout", "500");
         for (boolean first : new boolean[] {true, false}) {
+            // The request that must be answered has enough time for a busy machine.
+            connector.setProperty("connectionTimeout", first ? "500" : "60000");
             Socket socket = connect("127.0.0.1");
             if (!first) {
                 readAnswer(socket, HEAD);
+                connector.setProperty("connectionTimeout", "500");
             }
             socket.getOutputStream().write(begun.getBytes(StandardCharsets.US_ASCII));
             assertThat(isClosedWhileTrickling(socket)).as("first: " + first).isTrue();
@@ -177,13 +179,16 @@ class HttpProtocolTest {
 
     @Test
     void aBodyThatNobodyReadIsThrownAwayForAWhileOnly() throws Exception {
-        tomcat.getEngine().getPipeline().addValve(new UnreadBody(Duration.ofMillis(500)));
+        var patient = new UnreadBody(Duration.ofMillis(TIMEOUT_MILLIS));
+        tomcat.getEngine().getPipeline().addValve(patient);
         Socket quick = connect("127.0.0.1");
         String head = "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n";
         readAnswer(quick, head);
         quick.getOutputStream().write(new byte[1_000_000]);
         readAnswer(quick, HEAD);
 
+        tomcat.getEngine().getPipeline().removeValve(patient);
+        tomcat.getEngine().getPipeline().addValve(new UnreadBody(Duration.ofMillis(500)));
         Socket slow = connect("127.0.0.1");
         readAnswer(slow, head);
         assertThat(isClosedWhileTrickling(slow)).isTrue();

@@ -35,6 +35,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -91,7 +92,10 @@ class SegmentedLogFaultTest {
         Deadline deadline = soon();
         int before = -1;
         long since = System.nanoTime();
-        while (System.nanoTime() - since < 300_000_000L) {
+        // A slow call causes no events either.
+        while (System.nanoTime() - since < 300_000_000L
+                || fixture.isBusy()
+                || files.events().size() != before) {
             int now = files.events().size();
             if (now != before) {
                 before = now;
@@ -100,7 +104,7 @@ class SegmentedLogFaultTest {
             if (deadline.passed()) {
                 throw new AssertionError("the store never comes to rest");
             }
-            Thread.onSpinWait();
+            LockSupport.parkNanos(1_000_000);
         }
     }
 

@@ -37,6 +37,7 @@ final class StoreFixture implements AutoCloseable {
     final Counts counts = new Counts();
     LogSettings settings = LogSettings.defaults();
     InstantSource clock = InstantSource.system();
+    private final List<Thread> threads = new CopyOnWriteArrayList<>();
     private final Random random = new Random(42);
     private int nextPartition;
     boolean catalogComplete = true;
@@ -98,11 +99,27 @@ final class StoreFixture implements AutoCloseable {
                 dataDir,
                 files,
                 clock,
-                Thread.ofPlatform().daemon().name("segment-store-", 0).factory(),
+                this::newThread,
                 seen -> epoch.accumulateAndGet(seen + 1, Math::max),
                 kept,
                 CutListener.NONE,
                 counts);
+    }
+
+    private Thread newThread(Runnable work) {
+        Thread thread = Thread.ofPlatform()
+                .daemon()
+                .name("segment-store-" + threads.size())
+                .unstarted(work);
+        threads.add(thread);
+        return thread;
+    }
+
+    /** Whether a thread of the store is at work, which includes waiting for the disk or for a processor. */
+    boolean isBusy() {
+        return threads.stream()
+                .map(Thread::getState)
+                .anyMatch(state -> state == Thread.State.RUNNABLE || state == Thread.State.BLOCKED);
     }
 
     PartitionSpec newSpec(LogOptions options) {

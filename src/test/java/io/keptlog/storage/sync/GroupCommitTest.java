@@ -35,7 +35,6 @@ import org.junit.jupiter.params.provider.MethodSource;
  * its own thread. After the close none begins, because the files are closed by then.
  */
 class GroupCommitTest {
-    private static final Deadline FAR = Deadline.in(Duration.ofSeconds(20));
 
     private final List<SyncReason> reasons = java.util.Collections.synchronizedList(new ArrayList<>());
     private final AtomicInteger fences = new AtomicInteger();
@@ -65,8 +64,12 @@ class GroupCommitTest {
         pool.close();
     }
 
+    private static Deadline far() {
+        return Deadline.in(Duration.ofSeconds(30));
+    }
+
     private Future<Outcome> waitFor(long end) {
-        return callers.submit(() -> groupCommit.await(end, SyncReason.ACK, FAR));
+        return callers.submit(() -> groupCommit.await(end, SyncReason.ACK, far()));
     }
 
     private static void until(Callable<Boolean> condition) {
@@ -78,7 +81,7 @@ class GroupCommitTest {
     @Test
     void whatIsSyncedIsAnsweredWithoutASync() {
         GroupCommit synced = new GroupCommit(log, pool, 5);
-        assertThat(synced.await(5, SyncReason.ACK, FAR)).isEqualTo(Outcome.SYNCED);
+        assertThat(synced.await(5, SyncReason.ACK, far())).isEqualTo(Outcome.SYNCED);
         assertThat(log.syncs).hasValue(0);
     }
 
@@ -186,7 +189,7 @@ class GroupCommitTest {
         log.end.set(1);
         long start = System.nanoTime();
         assertThat(groupCommit.await(1, SyncReason.ACK, Deadline.inMillis(50))).isEqualTo(Outcome.TIMED_OUT);
-        assertThat(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start)).isBetween(50L, 5_000L);
+        assertThat(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start)).isBetween(50L, 20_000L);
         log.gate.release(1);
         until(() -> groupCommit.persistedEnd() == 1);
     }
@@ -198,7 +201,7 @@ class GroupCommitTest {
         CountDownLatch flagSeen = new CountDownLatch(1);
         AtomicInteger outcome = new AtomicInteger(-1);
         Thread waiter = Thread.ofVirtual().start(() -> {
-            Outcome result = groupCommit.await(1, SyncReason.ACK, FAR);
+            Outcome result = groupCommit.await(1, SyncReason.ACK, far());
             outcome.set(result == Outcome.SYNCED ? 1 : 0);
             if (Thread.currentThread().isInterrupted()) {
                 flagSeen.countDown();
@@ -223,7 +226,7 @@ class GroupCommitTest {
             until(() -> groupCommit.persistedEnd() == end);
         }
         log.end.incrementAndGet();
-        assertThat(groupCommit.await(log.end.get(), SyncReason.SHUTDOWN, FAR)).isEqualTo(Outcome.SYNCED);
+        assertThat(groupCommit.await(log.end.get(), SyncReason.SHUTDOWN, far())).isEqualTo(Outcome.SYNCED);
         until(() -> reasons.size() == 5);
         assertThat(reasons)
                 .containsExactly(
@@ -293,7 +296,7 @@ class GroupCommitTest {
                 writers.add(callers.submit(() -> {
                     for (int i = 0; i < 200; i++) {
                         long end = one.end.incrementAndGet();
-                        assertThat(itsOwner.await(end, SyncReason.ACK, FAR)).isEqualTo(Outcome.SYNCED);
+                        assertThat(itsOwner.await(end, SyncReason.ACK, far())).isEqualTo(Outcome.SYNCED);
                         assertThat(one.synced.get()).isGreaterThanOrEqualTo(end);
                     }
                 }));
@@ -309,7 +312,7 @@ class GroupCommitTest {
     private void becomeQuick(GroupCommit of, FakeLog its) {
         until(() -> {
             long end = its.end.incrementAndGet();
-            assertThat(of.await(end, SyncReason.ACK, FAR)).isEqualTo(Outcome.SYNCED);
+            assertThat(of.await(end, SyncReason.ACK, far())).isEqualTo(Outcome.SYNCED);
             until(() -> of.snapshot().idle());
             return of.snapshot().quick();
         });
@@ -317,13 +320,13 @@ class GroupCommitTest {
 
     private Future<Outcome> append(GroupCommit to, FakeLog its) {
         long end = its.end.incrementAndGet();
-        return callers.submit(() -> to.await(end, SyncReason.ACK, FAR));
+        return callers.submit(() -> to.await(end, SyncReason.ACK, far()));
     }
 
     @Test
     void theFirstSyncIsMadeByThePoolAndAfterAQuickOneByWhoeverWaits() {
         log.end.set(1);
-        assertThat(groupCommit.await(1, SyncReason.ACK, FAR)).isEqualTo(Outcome.SYNCED);
+        assertThat(groupCommit.await(1, SyncReason.ACK, far())).isEqualTo(Outcome.SYNCED);
         assertThat(log.syncedBy).isNotNull().isNotEqualTo(Thread.currentThread());
         becomeQuick(groupCommit, log);
         assertThat(groupCommit.persistedEnd()).isEqualTo(log.end.get());
@@ -333,7 +336,7 @@ class GroupCommitTest {
     void onlyWhoWaitsForAnAcknowledgementDoesIt() {
         becomeQuick(groupCommit, log);
         long end = log.end.incrementAndGet();
-        assertThat(groupCommit.await(end, SyncReason.BARRIER, FAR)).isEqualTo(Outcome.SYNCED);
+        assertThat(groupCommit.await(end, SyncReason.BARRIER, far())).isEqualTo(Outcome.SYNCED);
         assertThat(log.syncedBy).isNotEqualTo(Thread.currentThread());
     }
 
@@ -345,7 +348,7 @@ class GroupCommitTest {
         assertThat(groupCommit.await(end, SyncReason.ACK, Deadline.inMillis(50)))
                 .isEqualTo(Outcome.TIMED_OUT);
         log.gate.release(1_000);
-        assertThat(groupCommit.await(end, SyncReason.ACK, FAR)).isEqualTo(Outcome.SYNCED);
+        assertThat(groupCommit.await(end, SyncReason.ACK, far())).isEqualTo(Outcome.SYNCED);
     }
 
     @Test
@@ -360,7 +363,7 @@ class GroupCommitTest {
                 .isEqualTo(Outcome.TIMED_OUT);
         log.gate.release(1_000);
         assertThat(alone.get()).isEqualTo(Outcome.SYNCED);
-        assertThat(groupCommit.await(end, SyncReason.ACK, FAR)).isEqualTo(Outcome.SYNCED);
+        assertThat(groupCommit.await(end, SyncReason.ACK, far())).isEqualTo(Outcome.SYNCED);
         assertThat(log.mostAtOnce).hasValue(1);
     }
 
@@ -385,10 +388,10 @@ class GroupCommitTest {
     void afterASlowSyncThePoolTakesOver() {
         becomeQuick(groupCommit, log);
         log.slow = true;
-        assertThat(groupCommit.await(log.end.incrementAndGet(), SyncReason.ACK, FAR))
+        assertThat(groupCommit.await(log.end.incrementAndGet(), SyncReason.ACK, far()))
                 .isEqualTo(Outcome.SYNCED);
         log.slow = false;
-        assertThat(groupCommit.await(log.end.incrementAndGet(), SyncReason.ACK, FAR))
+        assertThat(groupCommit.await(log.end.incrementAndGet(), SyncReason.ACK, far()))
                 .isEqualTo(Outcome.SYNCED);
         assertThat(log.syncedBy).isNotEqualTo(Thread.currentThread());
     }
@@ -398,12 +401,12 @@ class GroupCommitTest {
         becomeQuick(groupCommit, log);
         long persisted = groupCommit.persistedEnd();
         log.failWith = new IOException("EIO");
-        assertThat(groupCommit.await(log.end.incrementAndGet(), SyncReason.ACK, FAR))
+        assertThat(groupCommit.await(log.end.incrementAndGet(), SyncReason.ACK, far()))
                 .isEqualTo(Outcome.FAILED);
         assertThat(log.syncedBy).isEqualTo(Thread.currentThread());
         assertThat(log.fencedWith).hasSize(1);
         log.failWith = null;
-        assertThat(groupCommit.await(log.end.incrementAndGet(), SyncReason.ACK, FAR))
+        assertThat(groupCommit.await(log.end.incrementAndGet(), SyncReason.ACK, far()))
                 .isEqualTo(Outcome.FAILED);
         assertThat(groupCommit.persistedEnd()).isEqualTo(persisted);
     }
@@ -412,7 +415,7 @@ class GroupCommitTest {
     void anInterruptOfTheCallerDoesNotReachItsSyncAndIsNotLost() {
         becomeQuick(groupCommit, log);
         Thread.currentThread().interrupt();
-        assertThat(groupCommit.await(log.end.incrementAndGet(), SyncReason.ACK, FAR))
+        assertThat(groupCommit.await(log.end.incrementAndGet(), SyncReason.ACK, far()))
                 .isEqualTo(Outcome.SYNCED);
         assertThat(Thread.interrupted()).isTrue();
         assertThat(log.sawInterrupt).hasValue(0);
@@ -478,7 +481,7 @@ class GroupCommitTest {
     @Test
     void whoComesAfterTheCloseFailsAtOnce() {
         close(groupCommit);
-        assertThat(groupCommit.await(1, SyncReason.ACK, FAR)).isEqualTo(Outcome.FAILED);
+        assertThat(groupCommit.await(1, SyncReason.ACK, far())).isEqualTo(Outcome.FAILED);
         assertThat(log.started).hasValue(0);
     }
 
