@@ -15,10 +15,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Supplier;
 import java.util.logging.Level;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.openqa.selenium.By;
+import org.openqa.selenium.ElementNotInteractableException;
 import org.openqa.selenium.Keys;
 import org.openqa.selenium.NoSuchElementException;
 import org.openqa.selenium.OutputType;
@@ -95,8 +97,9 @@ final class Browser implements AutoCloseable {
 
     /** The console as somebody sees it who was never there. */
     void openAsAStranger() {
-        driver.get(address);
-        driver.executeScript("sessionStorage.clear(); localStorage.clear()");
+        if (Objects.requireNonNull(driver.getCurrentUrl()).startsWith(address)) {
+            driver.executeScript("sessionStorage.clear(); localStorage.clear()");
+        }
         driver.get(address);
         find("form[aria-label='Log in']");
     }
@@ -112,10 +115,11 @@ final class Browser implements AutoCloseable {
 
     /** Goes to a page of the console and waits until it is shown. */
     void page(String hash) {
+        // The event is sent at once. The browser would send it later, and the previous page could arrive before that.
         driver.executeScript(
                 "window.arrived = false; document.addEventListener('keptlog:page', () => { window.arrived = true; },"
-                        + " {once: true}); if (location.hash === arguments[0]) dispatchEvent(new"
-                        + " HashChangeEvent('hashchange')); else location.hash = arguments[0]",
+                        + " {once: true}); if (location.hash !== arguments[0]) history.pushState(null, '', arguments[0]);"
+                        + " dispatchEvent(new HashChangeEvent('hashchange'))",
                 "#" + hash);
         awaitTrue("return window.arrived");
     }
@@ -189,14 +193,39 @@ final class Browser implements AutoCloseable {
 
     /** A button within something. */
     void button(String within, String text) {
-        find(within + " button", text).click();
+        click(within + " button", text);
+    }
+
+    void click(String css) {
+        click(css, () -> find(css));
+    }
+
+    void click(String css, String text) {
+        click(css + " " + text, () -> find(css, text));
+    }
+
+    /** Waits while the element is replaced, covered by a notice, or busy with the previous click. In each case no click has reached it. */
+    private void click(String what, Supplier<WebElement> lookUp) {
+        waiting("cannot be clicked: " + what)
+                .ignoring(ElementNotInteractableException.class)
+                .until(d -> {
+                    WebElement element = lookUp.get();
+                    if ("true".equals(element.getDomAttribute("aria-disabled"))) {
+                        return false;
+                    }
+                    element.click();
+                    return true;
+                });
     }
 
     /** Types into the control with this name, in place of what is there. */
     void type(String name, String text) {
-        WebElement control = find("[name='" + name + "']");
-        control.clear();
-        control.sendKeys(text);
+        waiting("cannot be typed into: " + name).until(d -> {
+            WebElement control = find("[name='" + name + "']");
+            control.clear();
+            control.sendKeys(text);
+            return true;
+        });
     }
 
     /** Opens every message in the list, without looking whether it is behind something. */
@@ -206,7 +235,7 @@ final class Browser implements AutoCloseable {
     }
 
     void choose(String name, String value) {
-        find("select[name='" + name + "'] option[value='" + value + "']").click();
+        click("select[name='" + name + "'] option[value='" + value + "']");
     }
 
     void press(CharSequence... keys) {

@@ -21,7 +21,9 @@ class ConsoleAccessIT extends ConsoleFixture {
         browser.reload();
         browser.find("h1", "Overview");
         client.as("Bearer " + token).get("/streams").expect(200);
-        browser.find("button[aria-label='Log out']").click();
+        // The overview polls, and a poll that is refused during the logout would be reported as an expired session.
+        browser.page("/tokens");
+        browser.click("button[aria-label='Log out']");
         browser.awaitText(".reason", "You are logged out.");
         client.as("Bearer " + token).get("/streams").expect(401);
         logIn();
@@ -34,19 +36,19 @@ class ConsoleAccessIT extends ConsoleFixture {
     @Test
     void aUserIsMadeGivenPermissionsDeactivatedAndDeleted() {
         logIn();
-        browser.find("nav[aria-label=Main] a", "Users").click();
+        browser.click("nav[aria-label=Main] a", "Users");
         browser.find("h1", "Users");
         browser.button("Create user");
         browser.type("username", "reader");
         browser.type("password", "first password");
-        browser.find("dialog input[name='may.read_streams']").click();
+        browser.click("dialog input[name='may.read_streams']");
         browser.button("dialog", "Create");
         browser.find("h1", "reader");
         browser.awaitText(".facts", "read streams");
         var own = client.as("reader", "first password");
         own.get("/streams").expect(200);
         own.get("/users").expect(403);
-        browser.find("input[name='may.read_users']").click();
+        browser.click("input[name='may.read_users']");
         browser.button("Save permissions");
         browser.awaitText(".facts", "read users, read streams");
         own.get("/users").expect(200);
@@ -96,7 +98,7 @@ class ConsoleAccessIT extends ConsoleFixture {
         browser.awaitTrue("return document.activeElement !== document.body");
         browser.awaitText("table", "pipeline");
         assertThat((String) browser.run("return document.body.textContent")).doesNotContain(token);
-        browser.find("button[aria-label='Delete: pipeline']").click();
+        browser.click("button[aria-label='Delete: pipeline']");
         browser.type("confirm", "pipeline");
         browser.button("dialog", "Delete");
         browser.awaitText("main", "No tokens");
@@ -110,9 +112,9 @@ class ConsoleAccessIT extends ConsoleFixture {
         assertThat(texts("nav[aria-label=Main] a")).isEmpty();
         browser.page("/users");
         browser.find("h1", "Permission denied");
-        browser.find("a.who").click();
+        browser.click("a.who");
         browser.awaitText("main", "No tokens");
-        browser.find("main a", "Your password and permissions").click();
+        browser.click("main a", "Your password and permissions");
         browser.find("main button", "Change password");
     }
 
@@ -206,7 +208,7 @@ class ConsoleAccessIT extends ConsoleFixture {
                         path[4])
                 .expect(200);
         browser.logIn("narrow", "a password");
-        browser.find("main a", "only-this").click();
+        browser.click("main a", "only-this");
         browser.awaitText("table", "message 0");
     }
 
@@ -219,7 +221,7 @@ class ConsoleAccessIT extends ConsoleFixture {
                         .formatted(path[2], path[4]));
         browser.awaitText("main", "send messages. To open a topic here");
         assertThat(texts("main [role=alert]")).isEmpty();
-        browser.find("main a", "Your access tokens").click();
+        browser.click("main a", "Your access tokens");
         browser.awaitText("main", "No tokens");
     }
 }

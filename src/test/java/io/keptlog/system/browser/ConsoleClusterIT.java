@@ -35,7 +35,7 @@ class ConsoleClusterIT {
         browser.window(1280, 900);
         browser.openAsAStranger();
         browser.logIn(Client.USERNAME, Client.PASSWORD);
-        browser.find("nav[aria-label=Main] a", "Cluster").click();
+        browser.click("nav[aria-label=Main] a", "Cluster");
         browser.awaitText("table", "broker-2");
         browser.awaitTrue("return document.querySelectorAll('table.data')[1].tBodies[0].rows.length === 3");
         looksWell(browser, "cluster");
@@ -43,7 +43,7 @@ class ConsoleClusterIT {
         browser.page("/streams");
         browser.button("Create stream");
         browser.type("name", "copied");
-        browser.find("dialog details summary").click();
+        browser.click("dialog details summary");
         browser.type("option.ensemble_size", "3");
         browser.type("option.write_quorum", "3");
         browser.type("option.ack_quorum", "2");
@@ -58,7 +58,7 @@ class ConsoleClusterIT {
         browser.page(path + "/durability");
         browser.awaitText(".failures", "bookie");
         looksWell(browser, "durability");
-        browser.find(".tabs a", "Copies").click();
+        browser.click(".tabs a", "Copies");
         browser.awaitText("main", "2 copies on disk before a write is acknowledged");
         browser.awaitText("table", "E 3 / Qw 3 / Qa 2");
         // The newest entries of an open ledger are not judged at once.

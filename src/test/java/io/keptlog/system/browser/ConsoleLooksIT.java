@@ -108,11 +108,11 @@ class ConsoleLooksIT extends ConsoleFixture {
         browser.awaitTrue("return matchMedia('(prefers-color-scheme: dark)').matches");
         Object dark = browser.run(ground);
         assertThat(dark).isNotEqualTo(light);
-        browser.find("button[aria-label='Theme: auto']").click();
+        browser.click("button[aria-label='Theme: auto']");
         browser.find("button[aria-label='Theme: light']");
         assertThat(browser.run(ground)).isEqualTo(light);
         browser.system("light");
-        browser.find("button[aria-label='Theme: light']").click();
+        browser.click("button[aria-label='Theme: light']");
         browser.find("button[aria-label='Theme: dark']");
         browser.reload();
         browser.find("button[aria-label='Theme: dark']");
@@ -137,7 +137,7 @@ class ConsoleLooksIT extends ConsoleFixture {
         }
         browser.page(topic.replaceAll("/topics.*", ""));
         browser.button("Create topic");
-        browser.find("dialog details summary").click();
+        browser.click("dialog details summary");
         axe.requireNoSeriousFault("create topic " + scheme);
         browser.screenshot("wide-" + scheme + "-create-topic");
         browser.press(Keys.ESCAPE);

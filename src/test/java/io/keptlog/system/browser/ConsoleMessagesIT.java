@@ -21,17 +21,17 @@ class ConsoleMessagesIT extends ConsoleFixture {
         browser.logIn("root", "not the password");
         browser.awaitText("[role=alert]", "invalid_credentials");
         logIn();
-        browser.find("nav[aria-label=Main] a", "Streams").click();
+        browser.click("nav[aria-label=Main] a", "Streams");
         browser.button("Create stream");
         browser.type("name", "shop");
         browser.button("dialog", "Create");
         browser.find("h1", "shop");
         browser.button("Create topic");
         browser.type("name", "orders");
-        browser.find("dialog details summary").click();
+        browser.click("dialog details summary");
         browser.awaitText("dialog", "a power failure can lose about the last second");
         browser.awaitText("dialog", "they also survive a power failure");
-        browser.find("dialog input[name=durability][value=persisted]").click();
+        browser.click("dialog input[name=durability][value=persisted]");
         browser.type("option.message_expiry", "7 days");
         browser.button("dialog", "Create");
         browser.find("h1", "orders");
@@ -39,9 +39,9 @@ class ConsoleMessagesIT extends ConsoleFixture {
         assertThat(client.get("/streams/shop/topics/orders").text("/options/message_expiry/value"))
                 .isEqualTo("604800000000");
 
-        browser.find(".tabs a", "Produce").click();
+        browser.click(".tabs a", "Produce");
         browser.type("payload", "{\"order\": 9007199254740993, \"paid\": true}");
-        browser.find("form details summary").click();
+        browser.click("form details summary");
         browser.type("id", BIGGEST_ID);
         browser.button("Add header");
         browser.type("header-key", "origin");
@@ -49,8 +49,8 @@ class ConsoleMessagesIT extends ConsoleFixture {
         browser.button("Send");
         browser.awaitText("[aria-live] .card", "The message is on disk");
         browser.awaitText("[aria-live] .card", "persisted");
-        browser.find("a", "Show the message").click();
-        browser.find(".opener").click();
+        browser.click("a", "Show the message");
+        browser.click(".opener");
         browser.awaitText("[data-name=id]", BIGGEST_ID);
         browser.awaitText(".message-body", "till 7");
         browser.awaitText(".payload", "\"order\": 9007199254740993,\n  \"paid\": true");
@@ -58,7 +58,7 @@ class ConsoleMessagesIT extends ConsoleFixture {
         browser.awaitText(".payload", "{\"order\": 9007199254740993, \"paid\": true}");
         browser.button("Hex");
         browser.awaitText(".payload", "00000000  7b 22 6f 72 64 65 72 22");
-        browser.find("a", "Produce a copy").click();
+        browser.click("a", "Produce a copy");
         browser.find(".tabs a[aria-current]", "Produce");
         browser.button("Send");
         browser.awaitText("[aria-live] .card", "The message is on disk");
@@ -168,8 +168,8 @@ class ConsoleMessagesIT extends ConsoleFixture {
         logIn();
         browser.page(topic);
         browser.awaitText(".preview", "ééé");
-        browser.find(".opener").click();
-        browser.find("a", "Produce a copy").click();
+        browser.click(".opener");
+        browser.click("a", "Produce a copy");
         browser.button("Send");
         browser.awaitText("[aria-live] .card", "The message is on disk");
         assertThat(browser.find("[aria-live] .facts").getText()).containsPattern("Persisted up to offset\\s+1\\s");
@@ -224,9 +224,9 @@ class ConsoleMessagesIT extends ConsoleFixture {
             browser.awaitText("main", attack);
         }
         browser.page(topic);
-        browser.find(".opener").click();
+        browser.click(".opener");
         browser.awaitText(".payload", attack);
-        browser.find("a", "Produce a copy").click();
+        browser.click("a", "Produce a copy");
         browser.find("textarea");
         browser.page("/streams/" + stream);
         browser.button("Delete");
@@ -250,7 +250,7 @@ class ConsoleMessagesIT extends ConsoleFixture {
         String topic = topicWith("followed", 3);
         logIn();
         browser.page(topic);
-        browser.find("[role=switch]").click();
+        browser.click("[role=switch]");
         client.produce(topic, 0, "live one", "live two");
         browser.awaitText("table", "live two");
         assertThat(offsets()).as("newest first, each once").isEqualTo("0:4 0:3 0:2 0:1 0:0");

@@ -87,7 +87,7 @@ class ConsoleWorkIT extends ConsoleFixture {
         browser.page("/streams/twice");
         browser.button("Create topic");
         browser.type("name", "twice");
-        browser.find("dialog summary").click();
+        browser.click("dialog summary");
         browser.find("[name=name]").sendKeys("\n");
         browser.awaitTrue(
                 "return document.querySelector('dialog .error')?.getBoundingClientRect().bottom < innerHeight");
@@ -105,8 +105,7 @@ class ConsoleWorkIT extends ConsoleFixture {
         browser.find(".consumer-name", "billing");
         browser.awaitText(".consumer", "6 messages behind in 1 of 2 partitions");
         browser.awaitText(".consumer", "up to date");
-        browser.find("button[aria-label='Delete the offset of 7 in partition 0']")
-                .click();
+        browser.click("button[aria-label='Delete the offset of 7 in partition 0']");
         browser.type("confirm", "7");
         browser.button("dialog", "Delete");
         browser.awaitGone("button[aria-label='Delete the offset of 7 in partition 0']");
@@ -268,7 +267,7 @@ class ConsoleWorkIT extends ConsoleFixture {
         String topic = topicWith("clustered", 1);
         answersOfACluster(topic);
         logIn();
-        browser.find("nav[aria-label=Main] a", "Cluster").click();
+        browser.click("nav[aria-label=Main] a", "Cluster");
         browser.find("h1", "Cluster");
         browser.awaitText("table", "10.0.0.7:3181");
         browser.awaitText("table", "unknown");
@@ -278,7 +277,7 @@ class ConsoleWorkIT extends ConsoleFixture {
         browser.awaitText("table", "4711");
         new Axe(browser).requireNoSeriousFault("cluster");
         browser.page(topic);
-        browser.find(".tabs a", "Copies").click();
+        browser.click(".tabs a", "Copies");
         browser.awaitText("main", "2 copies on disk before a write is acknowledged");
         browser.awaitText("table", "E 2 / Qw 2 / Qa 2");
         browser.awaitText("table", "10.0.0.8:3181, 10.0.0.7:3181");
