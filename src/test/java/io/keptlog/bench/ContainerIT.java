@@ -4,6 +4,7 @@ package io.keptlog.bench;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.bench.ClosedLoop.Result;
+import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.MemoryGroup;
 import io.keptlog.system.harness.MemoryGroup.Usage;
@@ -22,6 +23,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BinaryOperator;
 import java.util.zip.CRC32;
@@ -102,6 +104,7 @@ class ContainerIT {
         command.addAll(List.of(
                 "--server.address=127.0.0.1",
                 "--server.port=0",
+                "--keptlog.write-timeout=30s",
                 ServerProcess.SHOW_PORT,
                 "--keptlog.data-dir=" + directory.resolve("data")));
         ServerProcess server = ServerProcess.spawn(group.inside(command), ServerProcess.ROOT, LOG);
@@ -188,8 +191,14 @@ class ContainerIT {
     private void requireWhole(Client client, String topic) {
         long begin = System.nanoTime();
         // What a burst had sent and not waited for is still being stored while this reads.
+        long before = end(client, topic);
         var read = new CRC32();
-        client.read(topic, 0, poll -> read.update(poll.body()));
+        var messages = new AtomicLong();
+        client.read(topic, 0, poll -> {
+            read.update(poll.body());
+            messages.addAndGet(Long.parseLong(poll.header("Keptlog-Count")));
+        });
+        assertThat(messages.get()).isBetween(before, end(client, topic));
         var lines = new ByteArrayOutputStream();
         for (JsonNode message : JsonMapper.shared()
                 .readTree(Loops.messages(BATCH, MESSAGE_BYTES))
@@ -199,7 +208,7 @@ class ContainerIT {
         }
         byte[] batch = lines.toByteArray();
         var expected = new CRC32();
-        for (long batches = end(client, topic) / BATCH; batches > 0; batches--) {
+        for (long batches = messages.get() / BATCH; batches > 0; batches--) {
             expected.update(batch);
         }
         assertThat(read.getValue()).isEqualTo(expected.getValue());
@@ -246,8 +255,18 @@ class ContainerIT {
         }
 
         /** Whatever came to its end has said that the server lives. */
-        synchronized String requireAllGood() {
-            assertThat(exitCodes).isNotEmpty().containsOnly(0);
+        String requireAllGood() {
+            // Under load, every check so far may have been too slow.
+            Await.until("a health check that ends in time", Duration.ofMinutes(2), this::anyAnswered);
+            return requireNoFailure();
+        }
+
+        private synchronized boolean anyAnswered() {
+            return !exitCodes.isEmpty();
+        }
+
+        private synchronized String requireNoFailure() {
+            assertThat(exitCodes).containsOnly(0);
             return "health check: %d answered, at most %d ms; %d not in time"
                     .formatted(exitCodes.size(), TimeUnit.NANOSECONDS.toMillis(slowestNanos), notInTime);
         }

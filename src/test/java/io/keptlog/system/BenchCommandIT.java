@@ -7,6 +7,7 @@ import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
+import io.keptlog.system.harness.UnpackedJar;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -26,8 +27,8 @@ class BenchCommandIT {
 
     private static Shell.Outcome bench(String arguments) {
         String login = "KEPTLOG_ROOT_USERNAME=" + Client.USERNAME + " KEPTLOG_ROOT_PASSWORD=" + Client.PASSWORD;
-        String java = " " + ServerProcess.java() + " -XX:TieredStopAtLevel=1 -jar " + ServerProcess.jar();
-        return Shell.tryRun("bash", "-c", login + java + " bench " + arguments);
+
+        return Shell.tryRun("bash", "-c", login + " " + UnpackedJar.shellCommand() + " bench " + arguments);
     }
 
     private static void stopWhileMeasuring(ServerProcess server) throws Exception {

@@ -7,6 +7,7 @@ import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.PartitionFiles;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
+import io.keptlog.system.harness.UnpackedJar;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** The commands of docs/operating.md, taken from it as they are and run on the data directory of a killed server that was damaged. */
+/** The commands of docs/operating.md, taken from it and run with the unpacked jar on the data directory of a killed server that was damaged. */
 @Tag("long")
 class CommandsIT {
     private static final Pattern BLOCK = Pattern.compile("## Commands.*?```bash\n(.*?)```", Pattern.DOTALL);
@@ -31,8 +32,7 @@ class CommandsIT {
     Path directory;
 
     private Shell.Outcome run(String command) {
-        String bin = Path.of(ServerProcess.java()).getParent().toString();
-        return Shell.tryRun("bash", "-c", "cd '" + directory + "' && export PATH='" + bin + "':$PATH && " + command);
+        return Shell.tryRun("bash", "-c", "cd '" + directory + "' && " + UnpackedJar.inScript(command));
     }
 
     private static List<String> documented() throws IOException {
@@ -46,8 +46,6 @@ class CommandsIT {
 
     @Test
     void everyDocumentedCommandWorksAndTheRepairedServerShowsTheGap() throws IOException {
-        Files.createSymbolicLink(
-                Files.createDirectories(directory.resolve("target")).resolve("keptlog.jar"), ServerProcess.jar());
         Path data = directory.resolve("data");
         aKilledServer(data);
         Path segment = new PartitionFiles(data, 0, 0, 0).newestSegment();

@@ -37,7 +37,7 @@ class DamagedJournalsIT {
     /** All messages have expired, but a consumer has not read them. A user and a token were deleted after the stream "marker" was created. */
     @BeforeAll
     static void write() {
-        try (ServerProcess server = ServerProcess.start(sound)) {
+        try (ServerProcess server = ServerProcess.start(sound, "--keptlog.retention-interval=1d")) {
             Client root = server.client();
             root.createStream("s");
             root.createTopic("s", "expired", 1, "persisted", "segment_size", "1 MiB", "message_expiry", "1s");

@@ -4,10 +4,9 @@ package io.keptlog.system;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.keptlog.cluster.dev.FreePorts;
 import io.keptlog.system.harness.Shell;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -90,7 +89,7 @@ class DebianPackageIT {
         life.environment().put("PACKAGE", found.orElseThrow().toAbsolutePath().toString());
         life.environment().put("ROOM", room.toString());
         life.environment().put("INSIDE", INSIDE);
-        life.environment().put("PORT", Integer.toString(freePort()));
+        life.environment().put("PORT", Integer.toString(FreePorts.next()));
         Shell.Outcome outcome = Shell.tryRun(life);
         assertThat(outcome.output())
                 .containsSubsequence(
@@ -103,11 +102,5 @@ class DebianPackageIT {
                         "# mine",
                         "purged");
         assertThat(outcome.exitCode()).isZero();
-    }
-
-    private static int freePort() throws IOException {
-        try (var socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
-        }
     }
 }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.keptlog.system.harness.PastedCommands;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
+import io.keptlog.system.harness.UnpackedJar;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -25,8 +26,6 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("long")
 class DocumentedCommandsIT {
-    /** What timeout(1) answers. */
-    private static final int TIMED_OUT = 124;
 
     @TempDir
     static Path directory;
@@ -104,12 +103,12 @@ class DocumentedCommandsIT {
                 .containsPattern("\"count\": ?2");
     }
 
-    /** What ends only when somebody ends it is given five seconds. */
+    /** What ends only when somebody ends it is read up to its first heartbeat, and must still be running then. */
     @Test
     void readingLiveShowsWhatIsThereAndWhatComes() throws Exception {
         String commands = PastedCommands.of(Path.of("docs/live.md"));
         assertThat(commands).contains("\ncurl -sS --fail-with-body -N ");
-        String limited = "limited() { timeout 5 \"$@\" || [ $? = " + TIMED_OUT + " ]; }\n"
+        String limited = "limited() { exec 3< <(exec timeout 120 \"$@\"); sed -u /next_offset/q <&3; kill $!; }\n"
                 + commands.replace("\ncurl -sS --fail-with-body -N ", "\nlimited curl -sS --fail-with-body -N ");
         Shell.Outcome outcome = PastedCommands.run("docs/live.md", limited, directory, server);
         assertThat(outcome.exitCode()).as(outcome.output()).isZero();
@@ -128,7 +127,8 @@ class DocumentedCommandsIT {
         String commands = block.group(1)
                 .replaceAll(" --duration \\S+", "")
                 .replace("bench --", "bench --url http://127.0.0.1:3000 --warm-up 0 --duration 1 --");
-        Shell.Outcome outcome = PastedCommands.run("docs/operating.md", commands, directory, server);
+        Shell.Outcome outcome =
+                PastedCommands.run("docs/operating.md", UnpackedJar.inScript(commands), directory, server);
         assertThat(outcome.exitCode()).as(outcome.output()).isZero();
         assertThat(outcome.output()).contains("end-to-end").contains("persisted");
         assertThat(directory.resolve("after.json")).isNotEmptyFile();
@@ -167,7 +167,9 @@ class DocumentedCommandsIT {
         String script =
                 """
                 timeout 120 bash -c '%s' > producer.log 2>&1 &
-                grep -m 1 'GET /about' < <(timeout 120 %s)
+                exec 3< <(exec timeout 120 %s)
+                grep -m 1 'GET /about' <&3
+                kill $!
                 %s
                 kill %%1
                 """

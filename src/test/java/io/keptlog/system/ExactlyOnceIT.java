@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Queue;
 import java.util.Random;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
@@ -46,8 +47,8 @@ class ExactlyOnceIT {
         /** By sequence, as they were confirmed. */
         private final Map<Long, Long> offsets = new HashMap<>();
 
-        private long next;
-        private int lost;
+        private volatile long next;
+        private final AtomicInteger lost = new AtomicInteger();
 
         Producer(String topic, long id, long seed) {
             this.topic = topic;
@@ -126,7 +127,7 @@ class ExactlyOnceIT {
                         "Keptlog-Producer-Id: " + id,
                         "Keptlog-Producer-Epoch: 1",
                         "Keptlog-Producer-Sequence: " + from));
-                lost++;
+                lost.incrementAndGet();
             }
         }
 
@@ -168,7 +169,7 @@ class ExactlyOnceIT {
             offsets.forEach((sequence, offset) ->
                     assertThat(log.get(Math.toIntExact(offset))).isEqualTo(payload(sequence)));
             assertThat(next).as("confirmed").isPositive();
-            assertThat(lost).as("lost replies").isPositive();
+            assertThat(lost.get()).as("lost replies").isPositive();
         }
     }
 
@@ -194,6 +195,11 @@ class ExactlyOnceIT {
                             one -> threads.add(Thread.ofPlatform().daemon().start(one)));
                 }
                 running = server;
+                Await.until(
+                        "each producer has a confirmation and a lost reply",
+                        Duration.ofSeconds(60),
+                        () -> !surprises.isEmpty()
+                                || producers.stream().allMatch(one -> one.next > 0 && one.lost.get() > 0));
                 Await.pause(500 + random.nextInt(1500));
                 running = null;
                 server.kill();

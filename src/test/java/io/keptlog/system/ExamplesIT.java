@@ -3,6 +3,7 @@ package io.keptlog.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.cluster.dev.FreePorts;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.PastedCommands;
 import io.keptlog.system.harness.ServerProcess;
@@ -43,9 +44,8 @@ class ExamplesIT {
     void noOrderIsLostOrShippedTwice() throws Exception {
         Files.createSymbolicLink(directory.resolve("examples"), EXAMPLES);
         Path data = directory.resolve("data");
-        int port;
-        try (ServerProcess server = ServerProcess.start(data)) {
-            port = server.port();
+        int port = FreePorts.next();
+        try (ServerProcess server = ServerProcess.start(data, "--server.port=" + port)) {
             Path document = Path.of("examples/README.md");
             Shell.Outcome pasted = PastedCommands.run(document, directory, server);
             assertThat(pasted.exitCode()).as(pasted.output()).isZero();

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.ServerProcess;
+import io.keptlog.system.harness.UnpackedJar;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -81,11 +82,8 @@ class FollowingCommandsIT {
     }
 
     private static Process start(ServerProcess server, String arguments) throws IOException {
-        var builder = new ProcessBuilder(
-                ServerProcess.java(),
-                "-XX:TieredStopAtLevel=1",
-                "-jar",
-                ServerProcess.jar().toString());
+        var builder = new ProcessBuilder(ServerProcess.java());
+        builder.command().addAll(UnpackedJar.command());
         builder.command().addAll(List.of(arguments.split(" ")));
         builder.environment().put("KEPTLOG_CLIENT_URL", "http://127.0.0.1:" + server.port());
         builder.environment().put("KEPTLOG_CLIENT_USERNAME", Client.USERNAME);

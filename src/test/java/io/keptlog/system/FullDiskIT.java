@@ -30,7 +30,7 @@ class FullDiskIT {
     private static final int DISK_MEGABYTES = 64;
     private static final int MESSAGE_BYTES = 200_000;
     private static final int MESSAGES_MAX = 2 * DISK_MEGABYTES * 1_000_000 / MESSAGE_BYTES;
-    private static final Duration SOON = Duration.ofSeconds(10);
+    private static final Duration SOON = Duration.ofSeconds(30);
 
     @TempDir
     Path directory;

@@ -41,12 +41,19 @@ class GracefulStopIT {
                 replicated.verifyAll(client);
                 persisted.verifyAll(client);
                 assertThat(client.get("/recovery").expect(200).json()).isEmpty();
+                if (round == ROUNDS) {
+                    break;
+                }
                 Load load = Load.start(client, "stop" + round, round, 2, replicated, persisted);
                 var waiting = CompletableFuture.supplyAsync(() ->
                         client.get(Client.topic("stops", "quiet") + "/messages?partition_id=0&kind=first&wait=60s"));
                 Await.until("a poll that waits", Duration.ofSeconds(30), () -> client.get("/actuator/prometheus")
                         .text()
                         .contains("keptlog_live_readers 1.0"));
+                Await.until(
+                        "messages of both levels are acknowledged",
+                        Duration.ofSeconds(60),
+                        () -> replicated.messages() > 0 && persisted.messages() > 0);
                 Await.pause(700);
                 assertThat(load.surprises()).isEmpty();
                 long began = System.nanoTime();

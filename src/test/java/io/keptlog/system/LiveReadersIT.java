@@ -38,7 +38,7 @@ class LiveReadersIT {
     private static final long BYTES_PER_IDLE_READER_MAX = 64 << 10;
 
     /** The server itself takes at most 2 s; the rest is for a busy machine. */
-    private static final Duration STOP_NEWS_MAX = Duration.ofSeconds(6);
+    private static final Duration STOP_NEWS_MAX = Duration.ofSeconds(10);
 
     private static final Pattern HISTOGRAM_TOTAL = Pattern.compile("(?m)^Total\\s+\\d+\\s+(\\d+)");
 

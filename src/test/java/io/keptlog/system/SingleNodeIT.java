@@ -28,8 +28,8 @@ class SingleNodeIT {
     @Test
     void aServerWithoutAClusterLoadsNoneOfItsClasses() throws Exception {
         Path classes = directory.resolve("classes");
-        try (ServerProcess server =
-                ServerProcess.startForMeasuring(directory.resolve("data"), "-Xlog:class+load:file=" + classes)) {
+        try (ServerProcess server = ServerProcess.startForMeasuring(
+                directory.resolve("data"), "-XX:TieredStopAtLevel=1", "-Xlog:class+load:file=" + classes)) {
             Client client = server.client();
             client.createStream("stream");
             assertThat(server.log()).contains("Starting AOT-processed");

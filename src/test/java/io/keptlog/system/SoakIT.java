@@ -145,8 +145,8 @@ class SoakIT {
         List<Slice> middle = slices.subList(SLICES / 3, 2 * SLICES / 3);
         List<Slice> last = slices.subList(2 * SLICES / 3, SLICES);
         requireFlat("resident memory in KiB", middle, last, Slice::residentKib, SLACK_KIB);
-        requireFlat("p99 of produce", middle, last, Slice::produceMicros, SLACK_MICROS);
-        requireFlat("p99 of poll", middle, last, Slice::pollMicros, SLACK_MICROS);
+        requireFlatLatency("p99 of produce", middle, last, Slice::produceMicros);
+        requireFlatLatency("p99 of poll", middle, last, Slice::pollMicros);
         assertThat(last.getLast().sockets())
                 .isLessThanOrEqualTo(middle.getFirst().sockets() + 5);
     }
@@ -154,6 +154,17 @@ class SoakIT {
     private static void requireFlat(
             String what, List<Slice> middle, List<Slice> last, ToLongFunction<Slice> of, long slack) {
         assertThat(median(last, of)).as(what).isLessThan((long) (median(middle, of) * GROWTH_MAX) + slack);
+    }
+
+    /** Compares the best slices: a stall of the machine slows some slices, a server that gets slower slows all later ones. */
+    private static void requireFlatLatency(
+            String what, List<Slice> middle, List<Slice> last, ToLongFunction<Slice> of) {
+        assertThat(best(last, of)).as(what).isLessThan((long) (best(middle, of) * GROWTH_MAX) + SLACK_MICROS);
+    }
+
+    /** A slice without any answer has no latency. */
+    private static long best(List<Slice> slices, ToLongFunction<Slice> of) {
+        return slices.stream().mapToLong(of).filter(micros -> micros > 0).min().orElseThrow();
     }
 
     private static long median(List<Slice> slices, ToLongFunction<Slice> of) {

@@ -9,6 +9,7 @@ import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.RawSocket;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
+import io.keptlog.system.harness.UnpackedJar;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -47,7 +48,7 @@ class TlsIT {
                 "SERVER_PORT=" + port,
                 "bash",
                 "-c",
-                ServerProcess.java() + " -XX:TieredStopAtLevel=1 -jar '" + ServerProcess.jar() + "' " + arguments);
+                UnpackedJar.shellCommand() + " " + arguments);
     }
 
     @Test

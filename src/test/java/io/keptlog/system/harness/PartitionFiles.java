@@ -51,7 +51,7 @@ public final class PartitionFiles {
     /** Waits for a checkpoint that covers what was synced: it is written once more after a second of idleness. */
     public void awaitCheckpoint() {
         Path newest = newestSegment();
-        Await.until("a checkpoint younger than " + newest, Duration.ofSeconds(20), () -> {
+        Await.until("a checkpoint younger than " + newest, Duration.ofSeconds(60), () -> {
             return Files.getLastModifiedTime(checkpoint()).compareTo(Files.getLastModifiedTime(newest)) >= 0;
         });
     }

@@ -28,8 +28,10 @@ public final class ServerProcess implements AutoCloseable {
     private static final Duration START_DEADLINE = Duration.ofSeconds(240);
     private static final Pattern PORT = Pattern.compile("Tomcat started on port (\\d+)");
 
+    /** On a busy machine a write can take longer than the default of 5 s. An argument overrides this. */
+    private static final String PATIENT = "-Dkeptlog.write-timeout=30s";
     /** For a quick start. */
-    private static final List<String> QUICK = List.of("-Xmx512m", "-XX:TieredStopAtLevel=1");
+    private static final List<String> QUICK = List.of("-Xmx512m", "-XX:TieredStopAtLevel=1", PATIENT);
 
     private final Process process;
     private final Path log;

@@ -28,6 +28,16 @@ public final class UnpackedJar {
         return command(directory());
     }
 
+    /** A shell command that runs the program; its arguments follow. */
+    public static String shellCommand() {
+        return "'" + ServerProcess.java() + "' '" + String.join("' '", command()) + "'";
+    }
+
+    /** Replaces the documents' way to run the program, which takes several times as long to start. */
+    public static String inScript(String script) {
+        return script.replace("java -jar target/keptlog.jar", shellCommand());
+    }
+
     public static List<String> command(Path directory) {
         // Children compile like the test itself: quickly, or fully for measurements.
         return Stream.concat(
