@@ -201,7 +201,8 @@ class Redis(Process):
 
 
 class Plain(Process):
-    """A servlet that only reads the body and returns bytes, in the same Tomcat, or a handler that does the same on Netty."""
+    """A servlet that only reads the body and returns bytes, in the same Tomcat, or a handler that does the same on Netty.
+    In the rows for `persisted`, the servlet also writes the body to a file and waits for an fsync."""
 
     def __init__(self, jar, title="plain servlet", source="PlainServlet.java"):
         libraries = tempfile.mkdtemp()
@@ -210,6 +211,8 @@ class Plain(Process):
                 if re.search(r"/(netty|tomcat-embed-core|tomcat-annotations-api|jakarta\.annotation-api)-[^/]*\.jar$", name):
                     pathlib.Path(libraries, name.rsplit("/", 1)[1]).write_bytes(packed.read(name))
         self.libraries = libraries
+        if source != "PlainServlet.java":
+            self.durabilities = ("replicated",)
         carriers = max(4, 2 * os.cpu_count())
         super().__init__(title, [
             JAVA, "-Xmx1g", f"-Djdk.virtualThreadScheduler.parallelism={carriers}", "-cp", libraries + "/*",
@@ -219,8 +222,8 @@ class Plain(Process):
         super().close()
         shutil.rmtree(self.libraries)
 
-    def produce(self, count, size, _durability):
-        return Load(self, "POST", "/?230", Keptlog.batch(count, size), "application/json")
+    def produce(self, count, size, durability):
+        return Load(self, "POST", "/synced?230" if durability == "persisted" else "/?230", Keptlog.batch(count, size), "application/json")
 
     def poll(self, reply_bytes):
         return Load(self, "GET", f"/?{reply_bytes}")

@@ -78,6 +78,9 @@ function unanswered(cause, signal) {
   });
 }
 
+/** Other requests are refused once the token is revoked, which may be before the logout has its answer. */
+let loggingOut = false;
+
 function refused(response, text) {
   let body;
   try {
@@ -87,7 +90,7 @@ function refused(response, text) {
   }
   const retry = response.headers.get('Retry-After');
   const error = new ApiError(response.status, retry === null ? body : {...body, retry_after_seconds: retry});
-  if (response.status === 401 && session.current() !== null) {
+  if (response.status === 401 && session.current() !== null && !loggingOut) {
     session.end('Your session has expired. Log in again.');
   }
   return error;
@@ -107,9 +110,11 @@ export async function logInWithToken(token) {
 
 /** Revokes the token, then forgets it; it is forgotten in any case. */
 export async function logOut() {
+  loggingOut = true;
   try {
     await remove('/users/logout');
   } finally {
+    loggingOut = false;
     if (session.current() !== null) {
       session.end('You are logged out.');
     }

@@ -286,6 +286,7 @@ class ReplicaRepairTest {
         LedgerLog writer = broker.create(spec, POLICY);
         long ledgerId = writer.ledgers().getFirst().ledgerId();
         append(writer, "on all ", 5);
+        awaitAllCopies(writer);
         String away = cluster.bookies().get(1).id();
         cluster.bookies().get(1).close();
         broker.awaitWritableBookies(2);
@@ -305,7 +306,7 @@ class ReplicaRepairTest {
         var ensembles = new TreeMap<>(ledgers().getFirst().ensembles());
         assertThat(ensembles).as("the recovery has changed the ensemble").hasSize(2);
         DepthRange range = assertMissing(away, CopyState.ABSENT);
-        assertThat(range.fromOffset()).isLessThanOrEqualTo(5);
+        assertThat(range.fromOffset()).isEqualTo(5);
         assertThat(range.toOffset()).isEqualTo(ensembles.lastKey()).isGreaterThan(range.fromOffset());
         assertRestored(byAuditor, range.fromOffset(), range.toOffset(), range.messages());
     }
