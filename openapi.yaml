@@ -694,9 +694,9 @@ paths:
       - Durability
   /recovery/{report_id}/resolve:
     post:
-      description: "Needs manage_servers. The report stays in the list, but health\
-        \ no longer mentions it. Can be repeated. In the example, replace 3 with an\
-        \ id from GET /recovery. A server that has never found damage has no reports."
+      description: "Needs manage_servers. The report stays in the list, but no longer\
+        \ counts as open. Can be repeated. In the example, replace 3 with an id from\
+        \ GET /recovery. A server that has never found damage has no reports."
       operationId: resolveRecoveryReport
       parameters:
       - example: 3

@@ -319,6 +319,7 @@ final class DrillCommand implements Callable<Integer> {
     private ServerClient client(ChildProcess server) throws IOException, InterruptedException {
         String address = "http://127.0.0.1:" + server.awaitOutput(PORT);
         server.awaitOk(address + "/actuator/health/readiness");
-        return new ServerClient(List.of(URI.create(address)), ServerClient.basic(USERNAME, password), null);
+        return new ServerClient(
+                List.of(URI.create(address)), ServerClient.Credentials.password(USERNAME, password, "the drill"), null);
     }
 }

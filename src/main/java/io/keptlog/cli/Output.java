@@ -135,7 +135,9 @@ final class Output {
     static final class Progress implements ProgressListener, AutoCloseable {
         private static final long MIB = 1 << 20;
         /** Without a width the bar asks JLine, which then lets Ctrl-C kill the JVM without its shutdown hooks. */
-        private static final int COLUMNS = 78;
+        private static final int COLUMNS_MAX = 80;
+
+        private static final int MARGIN = 2;
 
         private final String task;
         private @Nullable ProgressBar bar;
@@ -159,12 +161,13 @@ final class Output {
 
         private void show(long totalBytes) {
             if (Terminal.isAt(Terminal.ERROR)) {
+                int columns = Math.clamp(Terminal.columns().orElse(COLUMNS_MAX), 2 * MARGIN, COLUMNS_MAX);
                 bar = new ProgressBarBuilder()
                         .setTaskName(task)
                         .setInitialMax(totalBytes)
                         .setUnit(" MiB", MIB)
                         .setStyle(ProgressBarStyle.ASCII)
-                        .setConsumer(new ConsoleProgressBarConsumer(System.err, COLUMNS))
+                        .setConsumer(new ConsoleProgressBarConsumer(System.err, columns - MARGIN))
                         .build();
             }
         }

@@ -9,7 +9,6 @@ import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.RandomAccessFile;
-import java.lang.ProcessBuilder.Redirect;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;
 
@@ -49,7 +48,7 @@ final class PasswordPrompt {
         }
         try (var terminal = new RandomAccessFile("/dev/tty", "rw")) {
             awaitTurn(terminal);
-            Optional<String> settings = shell("stty -g < /dev/tty");
+            Optional<String> settings = Terminal.shell("stty -g < /dev/tty");
             return settings.isEmpty() ? Optional.empty() : read(terminal, prompt, settings.get());
         } catch (FileNotFoundException e) {
             return Optional.empty();
@@ -68,11 +67,11 @@ final class PasswordPrompt {
 
     private static Optional<String> read(RandomAccessFile terminal, String prompt, String settings) throws IOException {
         Runnable restore = () -> {
-            var unused = shell("stty '" + settings + "' < /dev/tty; echo > /dev/tty");
+            var unused = Terminal.shell("stty '" + settings + "' < /dev/tty; echo > /dev/tty");
         };
         StopSignal stop = StopSignal.running(restore);
         try {
-            if (shell("stty -echo icanon < /dev/tty").isEmpty()) {
+            if (Terminal.shell("stty -echo icanon < /dev/tty").isEmpty()) {
                 return Optional.empty();
             }
             terminal.write(prompt.getBytes(StandardCharsets.UTF_8));
@@ -81,20 +80,6 @@ final class PasswordPrompt {
         } finally {
             restore.run();
             stop.close();
-        }
-    }
-
-    /** The output of a shell command; empty when it fails. */
-    private static Optional<String> shell(String command) {
-        try {
-            Process process = new ProcessBuilder("/bin/sh", "-c", command)
-                    .redirectInput(Redirect.INHERIT)
-                    .redirectError(Redirect.DISCARD)
-                    .start();
-            String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-            return process.onExit().join().exitValue() == 0 ? Optional.of(output.strip()) : Optional.empty();
-        } catch (IOException e) {
-            return Optional.empty();
         }
     }
 }

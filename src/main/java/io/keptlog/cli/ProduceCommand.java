@@ -71,8 +71,10 @@ final class ProduceCommand extends ServerCommand {
     @Option(
             names = {"-H", "--header"},
             paramLabel = "NAME=VALUE",
-            description = "A header for every message; can be repeated. Messages with headers must not be empty.")
-    private Map<String, String> userHeaders = new LinkedHashMap<>();
+            converter = UserHeaders.Parser.class,
+            description =
+                    "A header for every message; can be repeated, also with the same name. Messages with headers must not be empty.")
+    private List<UserHeaders.Header> userHeaders = new ArrayList<>();
 
     @Option(
             names = "--whole",

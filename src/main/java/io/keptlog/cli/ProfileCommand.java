@@ -55,6 +55,10 @@ final class ProfileCommand {
 
     private static JsonNode profile(String name, Profile profile, boolean current) {
         ObjectNode node = Output.JSON.valueToTree(profile);
+        if (node.has("url")) {
+            // Earlier versions saved a password that was part of the URL.
+            node.put("url", node.path("url").asString().replaceAll("//[^/]*@", "//***@"));
+        }
         // The file of profiles has URIs.
         for (String file : List.of("password_file", "token_file", "ca_file")) {
             if (node.has(file)) {

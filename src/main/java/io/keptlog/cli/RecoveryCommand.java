@@ -55,7 +55,7 @@ final class RecoveryCommand {
                 report.path("detail").asString());
     }
 
-    @Command(description = "Marks a report as resolved, so that health no longer mentions it.")
+    @Command(description = "Marks a report as resolved. This repairs nothing.")
     void resolve(
             @Mixin ServerOptions server,
             @Mixin OutputOption output,

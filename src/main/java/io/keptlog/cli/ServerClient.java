@@ -67,14 +67,15 @@ final class ServerClient implements AutoCloseable {
     /** The index of the server that gets the next request. */
     private final AtomicInteger current = new AtomicInteger();
 
-    private final String authorization;
+    private final Credentials credentials;
     private volatile @Nullable HttpClient http;
+    private volatile boolean hasAnswered;
 
     /**
      * @param authorities PEM file with the CA certificates to trust; null = those of the Java runtime
      * @throws IOException the file cannot be read or contains no certificate
      */
-    ServerClient(List<URI> servers, String authorization, @Nullable Path authorities) throws IOException {
+    ServerClient(List<URI> servers, Credentials credentials, @Nullable Path authorities) throws IOException {
         this.trust = authorities == null ? null : trusting(authorities);
         List<String> remote = new ArrayList<>();
         for (URI server : servers) {
@@ -97,7 +98,7 @@ final class ServerClient implements AutoCloseable {
         this.bases = servers.stream()
                 .map(server -> server.toString().replaceAll("/+$", ""))
                 .toList();
-        this.authorization = authorization;
+        this.credentials = credentials;
     }
 
     static boolean isThisMachine(String host) throws IOException {
@@ -147,10 +148,26 @@ final class ServerClient implements AutoCloseable {
         }
     }
 
-    /** The Authorization header of a username and a password. */
-    static String basic(String username, String password) {
-        byte[] pair = (username + ":" + password).getBytes(StandardCharsets.UTF_8);
-        return "Basic " + Base64.getEncoder().encodeToString(pair);
+    /**
+     * @param header the value of the Authorization header
+     * @param origin says where they came from, without the secret
+     */
+    record Credentials(String header, String origin) {
+        static Credentials token(String token, String source) {
+            return new Credentials("Bearer " + token, "The token came from " + source + ".");
+        }
+
+        static Credentials password(String username, String password, String source) {
+            byte[] pair = (username + ":" + password).getBytes(StandardCharsets.UTF_8);
+            return new Credentials(
+                    "Basic " + Base64.getEncoder().encodeToString(pair),
+                    "The user was " + username + ", and the password came from " + source + ".");
+        }
+
+        @Override
+        public String toString() {
+            return origin;
+        }
     }
 
     /** Joins the parts to a path and percent-encodes each. */
@@ -175,7 +192,7 @@ final class ServerClient implements AutoCloseable {
         connection.setInstanceFollowRedirects(false);
         connection.setConnectTimeout((int) CONNECT_TIMEOUT.toMillis());
         connection.setReadTimeout((int) TIMEOUT.toMillis());
-        connection.setRequestProperty("Authorization", authorization);
+        connection.setRequestProperty("Authorization", credentials.header());
         int status = connection.getResponseCode();
         try (InputStream body = status < HttpURLConnection.HTTP_BAD_REQUEST
                 ? connection.getInputStream()
@@ -200,7 +217,7 @@ final class ServerClient implements AutoCloseable {
         return atAnyServer(method, path, target -> {
             HttpRequest.Builder request = HttpRequest.newBuilder(target)
                     .timeout(TIMEOUT)
-                    .header("Authorization", authorization)
+                    .header("Authorization", credentials.header())
                     .method(method, body);
             headers.forEach(request::header);
             HttpResponse<byte[]> response = http().send(request.build(), BodyHandlers.ofByteArray());
@@ -230,14 +247,19 @@ final class ServerClient implements AutoCloseable {
                 passOver(index);
                 failures.add(noResponse(bases.get(index), e));
                 if (failures.size() == bases.size() || !(method.equals("GET") || wasNotSent(e))) {
-                    throw new IOException(String.join(" ", failures) + (isRefused(e) ? REFUSED_ADVICE : ""), e);
+                    throw new IOException(
+                            String.join(" ", failures) + (isRefused(e) && !hasAnswered ? REFUSED_ADVICE : ""), e);
                 }
                 continue;
             }
+            hasAnswered = true;
             if (UNAVAILABLE.contains(answer.status())) {
                 passOver(index);
             }
-            return answer.requireSuccess();
+            if (answer.status() / 100 != 2) {
+                throw new ServerRefused(answer, credentials.origin());
+            }
+            return answer;
         }
     }
 
@@ -279,10 +301,13 @@ final class ServerClient implements AutoCloseable {
                         + " KEPTLOG_CLIENT_CA_FILE.";
             }
         }
+        if (isPlaintext(e)) {
+            return notConnected + "the server uses http, not https.";
+        }
         String reason = e.getMessage() == null ? e.getClass().getSimpleName() : e.getMessage();
-        return isPlaintext(e)
-                ? notConnected + "the server uses http, not https."
-                : "No reply from " + base + ": " + reason;
+        // How the JDK's two clients say it.
+        boolean closed = reason.contains("received no bytes") || reason.contains("Unexpected end of file");
+        return "No reply from " + base + ": " + (closed ? "the connection was closed" : reason) + ".";
     }
 
     private static boolean isPlaintext(Throwable failure) {
@@ -342,11 +367,13 @@ final class ServerClient implements AutoCloseable {
 
         private final Answer answer;
         private final JsonNode body;
+        private final String credentialsOrigin;
 
-        ServerRefused(Answer answer) {
+        ServerRefused(Answer answer, String credentialsOrigin) {
             super("The server replied with status " + answer.status());
             this.answer = answer;
             this.body = parsed(answer);
+            this.credentialsOrigin = credentialsOrigin;
         }
 
         private static JsonNode parsed(Answer answer) {
@@ -415,10 +442,7 @@ final class ServerClient implements AutoCloseable {
             String code = body.path("code").asString("");
             if (!code.isEmpty()) {
                 return code + " (" + status() + "): " + body.path("reason").asString("")
-                        + (status() != HttpURLConnection.HTTP_UNAUTHORIZED
-                                ? ""
-                                : " The credentials come from --username and --password-file or --token-file, else from the profile in use"
-                                        + " ('keptlog profile list'), else from KEPTLOG_CLIENT_TOKEN, else from KEPTLOG_CLIENT_USERNAME and KEPTLOG_CLIENT_PASSWORD.");
+                        + (status() == HttpURLConnection.HTTP_UNAUTHORIZED ? " " + credentialsOrigin : "");
             }
             // Tomcat rejects plain http on a TLS port itself, with this text.
             boolean needsTls = new String(answer.body(), StandardCharsets.ISO_8859_1).contains("requires TLS");
@@ -430,13 +454,6 @@ final class ServerClient implements AutoCloseable {
     record Answer(int status, @Nullable String retryAfter, byte[] body) {
 
         static final JsonNode NOTHING = Output.JSON.createObjectNode();
-
-        Answer requireSuccess() throws ServerRefused {
-            if (status / 100 != 2) {
-                throw new ServerRefused(this);
-            }
-            return this;
-        }
 
         /** An empty object when the body is empty. */
         JsonNode json() throws IOException {

@@ -3,6 +3,7 @@ package io.keptlog.cli;
 
 import io.keptlog.cli.Output.Table;
 import io.keptlog.cli.Profiles.Profile;
+import io.keptlog.cli.ServerClient.Credentials;
 import io.keptlog.cli.SharedOptions.ServerOptions;
 import java.io.IOException;
 import java.net.HttpURLConnection;
@@ -155,7 +156,7 @@ final class SharedOptions {
          */
         ServerClient connect() throws IOException {
             List<URI> servers = addresses();
-            return new ServerClient(servers, authorization(servers.getFirst()), authorities());
+            return new ServerClient(servers, credentials(servers.getFirst()), authorities());
         }
 
         /** Whether an argument names the server. */
@@ -195,6 +196,7 @@ final class SharedOptions {
 
         /** These options as a profile. */
         Profile profile() throws IOException {
+            requireOneSecret();
             return new Profile(
                     urls().stream().map(URI::toString).collect(Collectors.joining(",")),
                     username,
@@ -215,6 +217,12 @@ final class SharedOptions {
         }
 
         private static List<URI> parse(String list) throws IOException {
+            if (list.contains("@")) {
+                // Without the URL, because it probably contains a password.
+                throw new ServerCommand.Misuse(
+                        "A server URL must not contain a username or password. Use --username, and"
+                                + " --password-file or KEPTLOG_CLIENT_PASSWORD.");
+            }
             List<URI> servers = new ArrayList<>();
             for (String one : list.split(",", -1)) {
                 servers.add(parseOne(one.strip()));
@@ -240,32 +248,36 @@ final class SharedOptions {
                     .filter(value -> !value.isEmpty());
         }
 
-        /** The value of the Authorization header. */
-        String authorization(URI server) throws IOException {
-            Optional<String> token = tokenFile != null ? Optional.of(firstLine(tokenFile)) : Optional.empty();
-            if (token.isEmpty() && passwordFile == null && username == null) {
-                token = variable("TOKEN");
+        private void requireOneSecret() throws ServerCommand.Misuse {
+            if (tokenFile != null && passwordFile != null) {
+                throw new ServerCommand.Misuse("Use either --token-file or --password-file, not both.");
             }
+        }
+
+        Credentials credentials(URI server) throws IOException {
+            requireOneSecret();
+            if (tokenFile != null) {
+                return Credentials.token(firstLine(tokenFile), tokenFile.toString());
+            }
+            Optional<String> token = passwordFile == null && username == null ? variable("TOKEN") : Optional.empty();
             if (token.isPresent()) {
-                return "Bearer " + token.get();
+                return Credentials.token(token.get(), "KEPTLOG_CLIENT_TOKEN");
             }
             String name = username != null
                     ? username
                     : variable("USERNAME")
                             .orElseGet(() -> environment.getOrDefault("KEPTLOG_ROOT_USERNAME", DEFAULT_USERNAME));
-            return ServerClient.basic(name, password(name, server));
-        }
-
-        private String password(String name, URI server) throws IOException {
             if (passwordFile != null) {
-                return firstLine(passwordFile);
+                return Credentials.password(name, firstLine(passwordFile), passwordFile.toString());
             }
-            Optional<String> given =
-                    variable("PASSWORD").or(() -> Optional.ofNullable(environment.get("KEPTLOG_ROOT_PASSWORD")));
-            if (given.isPresent()) {
-                return given.get();
+            for (String variable : List.of("KEPTLOG_CLIENT_PASSWORD", "KEPTLOG_ROOT_PASSWORD")) {
+                String password = environment.getOrDefault(variable, "");
+                if (!password.isEmpty()) {
+                    return Credentials.password(name, password, variable);
+                }
             }
             return PasswordPrompt.ask("Password of " + name + " at " + server + ": ")
+                    .map(typed -> Credentials.password(name, typed, "the prompt"))
                     .orElseThrow(() -> new IOException("No password or token. Set KEPTLOG_CLIENT_PASSWORD or"
                             + " KEPTLOG_CLIENT_TOKEN, or use --password-file or --token-file."));
         }

@@ -3,6 +3,7 @@ package io.keptlog.cli;
 
 import java.io.Console;
 import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
 import java.nio.charset.CharsetDecoder;
@@ -61,5 +62,26 @@ final class Terminal {
             }
         }
         return text.toString().getBytes(StandardCharsets.UTF_8);
+    }
+
+    /** The width of the terminal; empty when it is not known. */
+    static Optional<Integer> columns() {
+        return shell("stty size < /dev/tty")
+                .filter(size -> size.matches("[0-9]+ [1-9][0-9]{0,4}"))
+                .map(size -> Integer.valueOf(size.substring(size.indexOf(' ') + 1)));
+    }
+
+    /** The output of a shell command; empty when it fails. */
+    static Optional<String> shell(String command) {
+        try {
+            Process process = new ProcessBuilder("/bin/sh", "-c", command)
+                    .redirectInput(Redirect.INHERIT)
+                    .redirectError(Redirect.DISCARD)
+                    .start();
+            String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+            return process.onExit().join().exitValue() == 0 ? Optional.of(output.strip()) : Optional.empty();
+        } catch (IOException e) {
+            return Optional.empty();
+        }
     }
 }

@@ -31,7 +31,10 @@ final class TokenCommand {
             @Mixin ServerOptions server,
             @Mixin OutputOption output,
             @Parameters(paramLabel = "NAME", description = "Name of the new token.") String name,
-            @Option(names = "--days", paramLabel = "N", description = "Lifetime in days. Default: it never expires.")
+            @Option(
+                            names = "--days",
+                            paramLabel = "N",
+                            description = "Lifetime in days. Default: 0, which never expires.")
                     int days)
             throws IOException, InterruptedException {
         if (days < 0 || days > DAYS_MAX) {

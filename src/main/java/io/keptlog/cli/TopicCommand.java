@@ -222,7 +222,9 @@ final class TopicCommand {
             JsonNode found = client.get(topic.path() + "/consumers");
             topic.warnOfProblems(client);
             output.print(found, CONSUMERS.text(found.path("consumers"), TopicCommand::consumer));
-            if (!output.isJson() && !found.path("consumers").isEmpty()) {
+            if (!output.isJson() && found.path("consumers").isEmpty()) {
+                System.err.println("(none)");
+            } else if (!output.isJson()) {
                 output.note("A consumer is listed only for the partitions in which it has stored an offset.");
             }
             if (found.path("more").asBoolean(false)) {

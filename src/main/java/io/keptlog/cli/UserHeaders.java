@@ -5,17 +5,34 @@ import java.math.BigInteger;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.TypeConversionException;
 import tools.jackson.databind.JsonNode;
 
 /** Converts the headers of a message between text and the API's form, in which names and values have a kind and are base64. */
 final class UserHeaders {
     private UserHeaders() {}
 
-    static JsonNode of(Map<String, String> headers) {
-        return Output.JSON.valueToTree(headers.entrySet().stream()
-                .map(one -> Map.of("key", string(one.getKey()), "value", string(one.getValue())))
+    record Header(String name, String value) {}
+
+    /** Reads NAME=VALUE. */
+    static final class Parser implements ITypeConverter<Header> {
+        @Override
+        public Header convert(String text) {
+            String[] parts = text.split("=", 2);
+            if (parts.length < 2) {
+                throw new TypeConversionException("'" + text + "' is not NAME=VALUE");
+            }
+            return new Header(parts[0], parts[1]);
+        }
+    }
+
+    static JsonNode of(List<Header> headers) {
+        return Output.JSON.valueToTree(headers.stream()
+                .map(one -> Map.of("key", string(one.name()), "value", string(one.value())))
                 .toList());
     }
 

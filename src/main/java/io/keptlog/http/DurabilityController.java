@@ -93,7 +93,7 @@ class DurabilityController {
 
     @Operation(
             summary = "Mark a recovery report as resolved",
-            description = "Needs manage_servers. The report stays in the list, but health no longer mentions it. Can"
+            description = "Needs manage_servers. The report stays in the list, but no longer counts as open. Can"
                     + " be repeated. In the example, replace 3 with an id from GET /recovery. A server that has never"
                     + " found damage has no reports.")
     @PostMapping("/recovery/{report_id}/resolve")

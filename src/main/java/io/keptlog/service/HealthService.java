@@ -59,11 +59,23 @@ public final class HealthService implements ExplainService.Problems {
             faults.getOrDefault("partition " + spec.ref(), List.of()).stream()
                     .filter(fault -> open.stream()
                             .noneMatch(kept -> kept.report().detail().contains(fault.reason())))
-                    .forEach(fault -> problems.add(partition + ": " + fault.reason()));
+                    .forEach(fault ->
+                            problems.add(partition + ": " + fault.reason() + adviceAfterResolving(spec, fault)));
             open.forEach(kept -> problems.add(partition + ", recovery report " + kept.id() + ": "
                     + kept.report().detail() + advice(kept)));
         }
         return problems;
+    }
+
+    /** Resolving a report repairs nothing, so its advice holds for as long as the fault lasts. */
+    private String adviceAfterResolving(PartitionSpec spec, Fault fault) {
+        return recovery.reports().stream()
+                .filter(kept -> kept.report().incarnation() == spec.incarnation()
+                        && kept.report().needsRepair()
+                        && kept.report().detail().contains(fault.reason()))
+                .findFirst()
+                .map(HealthService::advice)
+                .orElse("");
     }
 
     private static String advice(RecoveryReport.KeptReport kept) {

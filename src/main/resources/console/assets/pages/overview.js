@@ -4,6 +4,7 @@ import * as format from '../format.js';
 import {get} from '../api.js';
 import {fill, h, refill} from '../dom.js';
 import {samples, watch} from '../history.js';
+import {loadNames} from '../names.js';
 import {library, plot} from '../plot.js';
 import {card, empty, errorBox, facts, heading, pill, problemBox} from '../ui.js';
 import {DISK} from '../words.js';
@@ -103,11 +104,19 @@ async function showPlots(place, trouble, tiles, signal) {
   });
 }
 
+/** The reason of a partition's fault begins with its IDs. They become a link with the names. */
+async function withNames(reasons, signal) {
+  const parts = reasons.map((reason) => /^partition (?<stream_id>\d+)\/(?<topic_id>\d+)\/(?<partition>\d+)(?<rest>:.*)/s.exec(reason)?.groups);
+  const name = await loadNames(parts.filter(Boolean), signal);
+  return parts.map((p, i) => (p ? [h('a', {href: `#/streams/${p.stream_id}/topics/${p.topic_id}/durability`}, `${name(p.stream_id, p.topic_id)}, partition ${p.partition}`), p.rest] : reasons[i]));
+}
+
 async function showState(place, faults, signal) {
   try {
     const [stats, durability] = await Promise.all([get('/stats', {signal}), get('/durability', {signal})]);
+    const reasons = await withNames(durability.fault_reasons, signal);
     if (!signal.aborted) {
-      refill(faults, h('div', {}, problemBox(durability.fault_reasons, durability.open_reports > 0 && h('a', {href: '#/recovery'}, 'See the recovery reports'))));
+      refill(faults, h('div', {}, problemBox(reasons, durability.open_reports > 0 && h('a', {href: '#/recovery'}, 'See the recovery reports'))));
       refill(place, h('div', {class: 'columns'}, contents(stats), disk(durability), machine(stats)));
     }
   } catch (e) {

@@ -59,7 +59,7 @@ function resolve(r, again) {
   dialog('Mark as resolved', (close) =>
     form(
       [
-        h('p', {}, 'This repairs nothing. The report stays in the list, but health checks no longer mention it.'),
+        h('p', {}, 'This repairs nothing. The report stays in the list, but no longer counts as open. Health checks still show damage that has not been repaired.'),
         r.quarantine_file && h('label', {class: 'check'}, h('input', {type: 'checkbox', name: 'delete'}), 'Also delete the copy in the quarantine. This cannot be undone.'),
       ],
       'Mark as resolved',

@@ -41,7 +41,7 @@ export async function userPage({params, signal, again}) {
       changeable && card(
         'Permissions',
         root ? h('p', {class: 'hint'}, 'The first user always has every permission and can’t be restricted, deactivated or deleted.') : form(
-          [permissionBoxes(user.permissions?.global), h('p', {class: 'hint'}, 'Permissions for single streams and topics can be set with the API. They stay unchanged here.')],
+          [permissionBoxes(user.permissions?.global), h('p', {class: 'hint'}, 'Permissions for single streams and topics can be set with “keptlog user permissions” or the API. They stay unchanged here.')],
           'Save permissions',
           async (values) => {
             await put(`${at}/permissions`, {permissions: chosen(values, user.permissions)});

@@ -50,7 +50,9 @@ class ProducerTest {
         });
         server.start();
         client = new ServerClient(
-                List.of(URI.create("http://127.0.0.1:" + server.getAddress().getPort())), "Basic x", null);
+                List.of(URI.create("http://127.0.0.1:" + server.getAddress().getPort())),
+                ServerClient.Credentials.token("x", "the test"),
+                null);
     }
 
     @AfterEach

@@ -249,12 +249,12 @@ class ServerCommandsTest {
     }
 
     @Test
-    void produceAddsHeadersToEveryLine() throws IOException {
+    void produceAddsHeadersToEveryLineAlsoWithTheSameName() throws IOException {
         reply("/messages", 201, "{'confirmations': [{'base_offset': 0, 'end_offset': 2}]}");
-        String produce = "produce shop orders -H a=b=c --header d=e ";
+        String produce = "produce shop orders -H a=b=c --header a=e ";
         assertThat(run(produce + "--partition 1 " + file("rain\nsun\n")).out()).contains("offsets 0 to 1");
         String headers = "'user_headers': [{'key': %s, 'value': %s}, {'key': %s, 'value': %s}]"
-                .formatted(text("YQ=="), text("Yj1j"), text("ZA=="), text("ZQ=="));
+                .formatted(text("YQ=="), text("Yj1j"), text("YQ=="), text("ZQ=="));
         assertThat(sent)
                 .containsExactly(json("{'partitioning': {'kind': 'partition_id', 'value': 'AQAAAA=='}, 'messages': ["
                         + "{'payload': 'cmFpbg==', " + headers + "}, {'payload': 'c3Vu', " + headers + "}]}"));

@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Base64;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -39,7 +40,7 @@ class ServerOptionsTest {
     private static String authorization(Map<String, String> environment, String... arguments) throws IOException {
         var asking = new Asking(environment);
         new CommandLine(asking).parseArgs(arguments);
-        return asking.server.authorization(SERVER);
+        return asking.server.credentials(SERVER).header();
     }
 
     private static String basic(String pair) {
@@ -118,7 +119,7 @@ class ServerOptionsTest {
         var asking = new Asking(environment);
         new CommandLine(asking).parseArgs(arguments);
         try (ServerClient client = asking.server.connect()) {
-            return client + " " + asking.server.authorization(SERVER);
+            return client + " " + asking.server.credentials(SERVER).header();
         }
     }
 
@@ -126,5 +127,32 @@ class ServerOptionsTest {
     void partsOfAPathAreEncodedEach() {
         assertThat(ServerClient.path("streams", "a/b c+ü%", "topics", "..;"))
                 .isEqualTo("/streams/a%2Fb%20c%2B%C3%BC%25/topics/..%3B");
+    }
+
+    @Test
+    void aUrlWithAPasswordIsRefusedWithoutRepeatingIt() {
+        for (String url : List.of("http://ann:secret@127.0.0.1:3000", "http://127.0.0.1:1,http://ann:secret,#@host")) {
+            var asking = new Asking(Map.of("KEPTLOG_CLIENT_TOKEN", "t"));
+            new CommandLine(asking).parseArgs("--url", url);
+
+            assertThatThrownBy(asking.server::connect)
+                    .hasMessageContaining("--username")
+                    .hasMessageNotContaining("secret");
+            assertThatThrownBy(asking.server::profile).hasMessageContaining("--username");
+        }
+    }
+
+    @Test
+    void credentialsSayWhereTheyCameFromButNotTheSecret() throws IOException {
+        var asking = new Asking(Map.of("KEPTLOG_ROOT_USERNAME", "root", "KEPTLOG_ROOT_PASSWORD", "secret"));
+
+        assertThat(asking.server.credentials(SERVER))
+                .hasToString("The user was root, and the password came from KEPTLOG_ROOT_PASSWORD.");
+    }
+
+    @Test
+    void aTokenAndAPasswordTogetherAreRefused() {
+        assertThatThrownBy(() -> authorization(Map.of(), "--token-file", "a", "--password-file", "b"))
+                .hasMessageContaining("not both");
     }
 }

@@ -78,6 +78,14 @@ class TerminalTest {
         assertThat(screen("seq 500000 | keptlog produce s t", "")).contains("500000 messages", "MiB");
     }
 
+    @Test
+    void theProgressBarFitsANarrowTerminal() throws Exception {
+        String screen = screen("seq 500000 > file; stty cols 40; keptlog produce s t file > /dev/null", "");
+
+        assertThat(screen).contains("%");
+        assertThat(screen.lines()).allSatisfy(line -> assertThat(line).hasSizeLessThan(40));
+    }
+
     private String screen(String command, String typed) throws Exception {
         String keptlog = "keptlog() { '" + System.getProperty("java.home") + "/bin/java' -XX:TieredStopAtLevel=1"
                 + " --enable-native-access=ALL-UNNAMED io.keptlog.Keptlog \"$@\"; }; ";

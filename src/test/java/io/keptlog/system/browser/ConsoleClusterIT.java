@@ -72,8 +72,13 @@ class ConsoleClusterIT {
         browser.page(path + "?from=first");
         browser.awaitText("main [role=status]", "5 of 5 messages");
 
-        browser.page("/cluster");
-        browser.awaitText("main", "Stream " + id(client, "/streams/copied") + ", topic " + id(client, topic));
+        // If the names take too long, the page shows IDs.
+        Await.until("the owners are shown with names", Duration.ofSeconds(60), () -> {
+            browser.page("/streams");
+            browser.page("/cluster");
+            return ((String) browser.run("return document.querySelector('main').textContent"))
+                    .contains("copied/orders");
+        });
         browser.screenshot("cluster-owners");
     }
 

@@ -218,6 +218,22 @@ class ConsoleWorkIT extends ConsoleFixture {
     }
 
     @Test
+    void theOverviewLinksAFaultToItsTopicByName() {
+        String ids = topicWith("faulty", 1).replaceAll("/streams/(\\d+)/topics/(\\d+).*", "$1/$2");
+        logIn();
+        browser.run(
+                """
+                const real = window.fetch;
+                window.fetch = async (url, options) => /^[^?]*topics/.test(url) || !/durability/.test(url) ? real(url, options)
+                  : Response.json({...await (await real(url, options)).json(), fault_reasons: ['partition %s/0: Damaged.']});
+                """
+                        .formatted(ids));
+        browser.page("/streams");
+        browser.page("/");
+        browser.awaitText(".problems a", "faulty");
+    }
+
+    @Test
     void aLongGapIsReportedOnce() {
         logIn();
         browser.page("/tokens");
