@@ -64,7 +64,7 @@ public final class ClusterProcesses implements AutoCloseable {
 
     private static ServerProcess start(int heapMegabytes, List<String> arguments, Path log) {
         var command = new ArrayList<>(List.of(ServerProcess.java(), "-Xmx" + heapMegabytes + "m", "-XX:+UseSerialGC"));
-        command.addAll(UnpackedJar.command());
+        command.addAll(UnpackedJar.command(UnpackedJar.directory()));
         command.addAll(arguments);
         return ServerProcess.spawn(command, ServerProcess.ROOT, log);
     }
@@ -98,7 +98,7 @@ public final class ClusterProcesses implements AutoCloseable {
     /** Starts a broker that has ended again, on its old port, and does not wait for it. The caller must close the returned process. */
     ServerProcess restartBroker(String name, String... settings) throws IOException {
         var program = new ArrayList<>(List.of(ServerProcess.java(), "-Xmx512m"));
-        program.addAll(UnpackedJar.command());
+        program.addAll(UnpackedJar.command(UnpackedJar.directory()));
         return restartBroker(program, name, settings);
     }
 

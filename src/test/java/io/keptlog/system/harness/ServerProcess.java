@@ -64,7 +64,9 @@ public final class ServerProcess implements AutoCloseable {
      * @param arguments those that begin with -X or -D go to the JVM, the others to the server
      */
     public static ServerProcess launch(Path dataDir, Map<String, String> environment, String... arguments) {
-        return launch(dataDir, QUICK, UnpackedJar.command(), environment, arguments);
+        boolean isBroker = Stream.of(arguments).anyMatch(argument -> argument.contains("cluster.metadata-uri"));
+        List<String> program = isBroker ? UnpackedJar.command(UnpackedJar.directory()) : UnpackedJar.command();
+        return launch(dataDir, QUICK, program, environment, arguments);
     }
 
     /** A server for measurements: the JVM's own settings, nothing that shortens the start. */

@@ -23,9 +23,9 @@ public final class UnpackedJar {
 
     private UnpackedJar() {}
 
-    /** The arguments between the JVM's settings and those of the program. */
+    /** The arguments between the JVM's settings and those of the program, for a single node or a command. Their cache is smaller than a cluster's. */
     public static List<String> command() {
-        return command(directory());
+        return command(directory(System.getProperty("training", "1").split(" ", -1)[0] + " single"));
     }
 
     /** A shell command that runs the program; its arguments follow. */
@@ -63,7 +63,7 @@ public final class UnpackedJar {
                 .toList();
     }
 
-    /** Has what the image has in {@code /app}. */
+    /** Has what the image has in {@code /app}, with the cache of a cluster. */
     public static Path directory() {
         return directory(System.getProperty("training", "1"));
     }
