@@ -80,6 +80,7 @@ final class StreamCommand {
                     found,
                     TopicCommand.summary("Stream", found)
                             + TopicCommand.TOPICS.text(found.path("topics"), TopicCommand::row));
+            TopicCommand.warnOfDamage(client, stream, found.path("topics"));
         }
     }
 

@@ -8,6 +8,7 @@ import io.keptlog.cli.SharedOptions.ServerCommand;
 import io.keptlog.cli.SharedOptions.ServerOptions;
 import io.keptlog.cli.SharedOptions.TopicName;
 import java.io.IOException;
+import java.net.HttpURLConnection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -24,9 +25,10 @@ import tools.jackson.databind.node.ArrayNode;
 
 @Command(
         name = "topic",
-        description = "Creates, lists, shows, changes, flushes and deletes topics.",
+        description = "Creates, lists, shows, changes, flushes, purges and deletes topics.",
         footer = ServerCommand.EXIT_CODES,
-        synopsisSubcommandLabel = "(create | list | show | consumers | update | add-partitions | flush | delete)")
+        synopsisSubcommandLabel =
+                "(create | list | show | consumers | update | add-partitions | flush | purge | delete)")
 final class TopicCommand {
     private static final String DURABILITY = "durability";
     private static final String OFFSET_DURABILITY = "consumer_offset_durability";
@@ -137,6 +139,34 @@ final class TopicCommand {
                 client.get(ServerClient.path("streams", stream));
             }
             output.print(all, TOPICS, TopicCommand::row);
+            warnOfDamage(client, stream, all);
+        }
+    }
+
+    /** The counts of a damaged topic end where the damage begins, so they look fine without this. */
+    static void warnOfDamage(ServerClient client, String stream, JsonNode topics) throws IOException {
+        try {
+            List<JsonNode> open = client.get("/recovery")
+                    .valueStream()
+                    .filter(report -> report.path("open").asBoolean(false))
+                    .toList();
+            if (open.isEmpty()) {
+                return;
+            }
+            JsonNode streamId = client.get(ServerClient.path("streams", stream)).path("id");
+            for (JsonNode topic : topics) {
+                if (open.stream()
+                        .anyMatch(report -> report.path("stream_id").equals(streamId)
+                                && report.path("topic_id").equals(topic.path("id")))) {
+                    System.err.println("PROBLEM: Topic " + topic.path("name").asString()
+                            + " has an open recovery report, so messages may be missing. 'keptlog explain' says more.");
+                }
+            }
+        } catch (ServerClient.ServerRefused e) {
+            // Listing topics needs fewer permissions.
+            if (e.status() >= HttpURLConnection.HTTP_INTERNAL_ERROR) {
+                System.err.println("Could not check the topics for damage: " + e.getMessage());
+            }
         }
     }
 
@@ -327,6 +357,24 @@ final class TopicCommand {
         return List.of(
                 partition.path("partition_id").asString(),
                 partition.path("persisted_end_offset").asString());
+    }
+
+    @Command(description = "Deletes all messages and stored offsets of a topic. Offsets start at 0 again.")
+    void purge(
+            @Mixin ServerOptions server,
+            @Mixin OutputOption output,
+            @Mixin TopicName topic,
+            @Option(names = "--yes", description = "Confirm the deletion.") boolean sure)
+            throws IOException, InterruptedException {
+        try (ServerClient client = server.connect()) {
+            if (!sure) {
+                throw new ServerCommand.Misuse(
+                        "Nothing was deleted. Add --yes to delete all messages and stored offsets of " + topic + ".");
+            }
+            topic.requireUnambiguous(client);
+            client.delete(topic.path() + "/purge");
+            output.printDone("purged", topic.toString(), "Purged topic " + topic + ".");
+        }
     }
 
     @Command(description = "Deletes a topic with all its messages.")

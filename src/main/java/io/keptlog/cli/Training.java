@@ -68,7 +68,8 @@ final class Training {
 
     private static void reply(HttpExchange exchange) throws IOException {
         String path = exchange.getRequestURI().getPath();
-        byte[] body = path.endsWith("/streams") || path.endsWith("/topics") ? LIST : REPLY;
+        byte[] body =
+                path.endsWith("/streams") || path.endsWith("/topics") || path.endsWith("/recovery") ? LIST : REPLY;
         exchange.sendResponseHeaders(200, body.length);
         exchange.getResponseBody().write(body);
         exchange.close();

@@ -18,11 +18,12 @@ const LEFT_OUT = ['compression_algorithm', 'replication_factor'];
 
 export async function streamPage({params, signal, again}) {
   const stream = await get(path`/streams/${params.stream}`, {signal});
+  const reports = may('read_servers') ? await get('/recovery', {signal}).catch(() => null) : [];
   const create = () => may('manage_topics', stream.id) && button('Create topic', () => createTopic(stream), {kind: 'primary', picture: ICONS.plus});
   const topics =
     stream.topics.length === 0
       ? empty('No topics yet', 'A topic stores messages in one or more partitions.', create())
-      : topicList(stream);
+      : topicList(stream, (reports ?? []).filter((r) => r.open && String(r.stream_id) === String(stream.id)));
   return {
     title: stream.name,
     node: h(
@@ -34,17 +35,20 @@ export async function streamPage({params, signal, again}) {
         note: `Stream ID ${stream.id} · ${format.plural(stream.messages_count, 'message')} · ${format.size(stream.size)}`,
       }),
       (stream.warnings ?? []).map((w) => h('p', {class: 'reason'}, w.text ?? w.reason ?? w.description ?? spaced(w.code ?? w))),
+      reports === null && h('p', {class: 'reason'}, 'Could not check the topics for damage.'),
       topics,
       Object.keys(stream.options ?? {}).length > 0 && card('Quorums', facts(Object.entries(stream.options).map(([k, o]) => [STREAM_OPTIONS[k]?.label ?? k, o.value]))),
     ),
   };
 }
 
-function topicList(stream) {
+/** The counts of a damaged topic end where the damage begins, so they look fine without a mark. */
+function topicList(stream, reports) {
+  const mark = (t) => reports.some((r) => String(r.topic_id) === String(t.id)) && [' ', pill('open recovery report', 'warn')];
   return listByName(
     'Topics',
     [
-      ['Name', (t) => h('a', {class: 'strong', href: `#/streams/${stream.id}/topics/${t.id}`}, t.name)],
+      ['Name', (t) => [h('a', {class: 'strong', href: `#/streams/${stream.id}/topics/${t.id}`}, t.name), mark(t)]],
       ['Durability', (t) => policy(t.options.durability?.value)],
       ['Partitions', (t) => format.count(t.partitions_count), {number: true}],
       ['Messages', (t) => format.count(t.messages_count), {number: true}],

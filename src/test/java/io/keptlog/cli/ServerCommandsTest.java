@@ -86,6 +86,29 @@ class ServerCommandsTest {
     }
 
     @Test
+    void aListOfTopicsWarnsOfThoseWithAnOpenReport() throws IOException {
+        reply("/topics$", 200, "[{'id': 0, 'name': 'sound'}, {'id': 1, 'name': 'orders'}]");
+        reply("/streams/shop$", 200, "{'id': 4}");
+        reply(
+                "/recovery",
+                200,
+                "[{'open': true, 'stream_id': 4, 'topic_id': 1}, {'open': true, 'stream_id': 5, 'topic_id': 0},"
+                        + " {'open': false, 'stream_id': 4, 'topic_id': 0}]");
+
+        assertThat(run("topic list shop").err())
+                .startsWith("PROBLEM: Topic orders has")
+                .hasLineCount(1);
+    }
+
+    @Test
+    void aPurgeNeedsAConfirmation() throws IOException {
+        reply("/streams/shop/topics/orders/purge$", 200, "");
+
+        assertThat(run("topic purge shop orders").err()).contains("Add --yes");
+        assertThat(run("topic purge shop orders --yes")).isEqualTo(new Run(0, "Purged topic shop/orders.\n", ""));
+    }
+
+    @Test
     void readingUpToDamageFailsAfterTheOtherPartitionsAreRead() throws IOException {
         reply("/streams/shop/topics/orders$", 200, "{'partitions_count': 2}");
         reply("kind=(last|first)", 200, NEWEST);

@@ -234,6 +234,21 @@ class ConsoleWorkIT extends ConsoleFixture {
     }
 
     @Test
+    void aTopicWithAnOpenReportIsMarkedInItsStream() {
+        String[] path = topicWith("reported", 1).split("/", -1);
+        logIn();
+        browser.run(
+                """
+                const real = window.fetch;
+                window.fetch = async (url, options) => /recovery/.test(url)
+                  ? Response.json([{open: true, stream_id: %s, topic_id: %s}]) : real(url, options);
+                """
+                        .formatted(path[2], path[4]));
+        browser.page("/streams/" + path[2]);
+        browser.awaitText("table", "open recovery report");
+    }
+
+    @Test
     void aLongGapIsReportedOnce() {
         logIn();
         browser.page("/tokens");
