@@ -25,7 +25,7 @@ import org.springframework.web.client.RestClientException;
 /**
  * An order service with Spring's RestClient. See README.md in the directory examples.
  *
- * <p>It keeps its own data in the current directory: orders.txt has an order on each line, and shipped/ a file for each order shipped.
+ * <p>It keeps its own data in the current directory: java-orders.txt has an order on each line, and java-shipped/ a file for each order shipped.
  */
 public class Orders {
     record Polled(List<Message> messages) {}
@@ -34,10 +34,10 @@ public class Orders {
 
     record Header(long offset) {}
 
-    private static final Path ORDERS = Path.of("orders.txt");
-    private static final Path SHIPPED = Path.of("shipped");
-    private static final Path PRODUCER = Path.of("producer-id");
-    private static final Path SENT = Path.of("sent");
+    private static final Path ORDERS = Path.of("java-orders.txt");
+    private static final Path SHIPPED = Path.of("java-shipped");
+    private static final Path PRODUCER = Path.of("java-producer-id");
+    private static final Path SENT = Path.of("java-sent");
 
     private final RestClient topic = RestClient.builder()
             .baseUrl(System.getenv().getOrDefault("KEPTLOG_CLIENT_URL", "http://127.0.0.1:3000")
@@ -122,7 +122,7 @@ public class Orders {
 
     /** Writes a file that has its content completely or does not exist, even if this process is killed. */
     private static void replace(Path file, String content) throws IOException {
-        Files.move(Files.writeString(Path.of("new"), content), file, REPLACE_EXISTING);
+        Files.move(Files.writeString(Path.of("java-new"), content), file, REPLACE_EXISTING);
     }
 
     /** Ships orders, then stores the last offset. After a crash in between, they come again: their files are already there. */

@@ -105,7 +105,9 @@ export async function logIn(username, password) {
 /** Logs in with a personal access token. */
 export async function logInWithToken(token) {
   const identity = await post('/personal-access-tokens/login', {token});
+  // The reply has only the ID, and asking for the name needs the session.
   session.begin(`user ${identity.user_id}`, identity.access_token);
+  session.begin((await get('/users/me')).username, identity.access_token);
 }
 
 /** Revokes the token, then forgets it; it is forgotten in any case. */

@@ -26,7 +26,7 @@ export const RETENTION_LIMITS = 'Retention deletes only full segments that all c
 /** Labels of topic options; hints replace the server's own descriptions. */
 export const TOPIC_OPTIONS = {
   message_expiry: {label: 'Retention time', placeholder: 'unlimited', hint: `Messages are deleted after this time, or earlier if the retention size is reached. Example: 7 days. ${RETENTION_LIMITS}`},
-  max_topic_size: {label: 'Retention size', placeholder: 'unlimited', hint: 'The oldest messages are deleted when the topic grows beyond this size, however new they are. At least one segment (1 GiB by default). Example: 10 GiB.'},
+  max_topic_size: {label: 'Retention size', placeholder: 'unlimited', hint: `The oldest messages are deleted when the topic grows beyond this size, even before the retention time. At least one segment (1 GiB by default). Example: 10 GiB. ${RETENTION_LIMITS}`},
   segment_size: {label: 'Segment size'},
   consumer_offset_durability: {label: 'Durability of consumer offsets'},
   messages_required_to_save: {label: 'fsync after messages'},

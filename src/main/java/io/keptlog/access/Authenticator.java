@@ -135,7 +135,7 @@ public final class Authenticator {
                     personalAccessToken.startsWith(TokenService.PREFIX)
                             ? "This personal access token does not exist or has expired."
                             : "A personal access token begins with " + TokenService.PREFIX
-                                    + ". Create one with POST /personal-access-tokens.");
+                                    + ". Create one in the console, with 'keptlog token create', or with POST /personal-access-tokens.");
         }
         requireCompleteCatalog();
         return owner;

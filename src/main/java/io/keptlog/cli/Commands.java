@@ -196,10 +196,12 @@ public final class Commands {
         String reason =
                 String.valueOf(mistake.getMessage()).replaceFirst("is not (a long|an int)$", "is not a whole number");
         if (mistake instanceof UnmatchedArgumentException unknown
-                && !unknown.isUnknownOption()
                 && !unknown.getUnmatched().isEmpty()) {
-            reason = (spec.subcommands().isEmpty() ? "Unexpected argument '" : "Unknown command '")
-                    + unknown.getUnmatched().getFirst() + "'.";
+            String first = unknown.getUnmatched().getFirst();
+            // Without the option's value, which may be a password.
+            reason = unknown.isUnknownOption()
+                    ? "Unknown option: '" + first.replaceFirst("(?s)=.*", "") + "'"
+                    : (spec.subcommands().isEmpty() ? "Unexpected argument '" : "Unknown command '") + first + "'.";
         }
         String slash = mistake instanceof MissingParameterException ? slashAdvice(spec) : "";
         var suggestions = new StringWriter();

@@ -3,6 +3,7 @@ package io.keptlog.cli;
 
 import io.keptlog.cli.SharedOptions.ServerOptions;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -31,18 +32,24 @@ final class CompletionCommand implements Callable<Integer> {
         bash(
                 """
                 _keptlog() {
-                    local word last words=()
-                    # COMP_WORDS would split URLs and keep quotes. The dot keeps an empty last word.
-                    while IFS= read -r word; do words+=("$word"); done < <(xargs printf '%s\\n' <<< "${COMP_LINE:0:COMP_POINT}." 2> /dev/null)
+                    local quote line word last found words=()
                     COMPREPLY=()
+                    # COMP_WORDS would split URLs and keep quotes. The dot keeps an empty last word, whose quote may still be open.
+                    for quote in '' '"' "'"; do
+                        line=$(xargs printf '%s\\n' <<< "${COMP_LINE:0:COMP_POINT}.$quote" 2> /dev/null) && break
+                    done
+                    while IFS= read -r word; do words+=("$word"); done <<< "$line"
                     last=${words[${#words[@]}-1]}
                     [[ $last = *. ]] || return
                     last=${last%.}
+                    found=$(keptlog complete -- "${words[@]:1:${#words[@]}-2}" "$last" 2> /dev/null)
+                    [[ $? = 3 ]] || compopt +o default 2> /dev/null
+                    [[ $found ]] || return
                     while IFS= read -r word; do
-                        # Bash replaces only the part after the last = or colon.
-                        printf -v word %q "${word#"${last%"${last##*[=:]}"}"}"
+                        # Outside of quotes, bash replaces only the part after the last = or colon.
+                        [[ $quote ]] || printf -v word %q "${word#"${last%"${last##*[=:]}"}"}"
                         COMPREPLY+=("$word")
-                    done < <(keptlog complete -- "${words[@]:1:${#words[@]}-2}" "$last" 2> /dev/null)
+                    done <<< "$found"
                 }
                 complete -o default -F _keptlog keptlog
                 """),
@@ -51,8 +58,8 @@ final class CompletionCommand implements Callable<Integer> {
                 #compdef keptlog
                 _keptlog() {
                     local -a found
-                    found=("${(@f)$(keptlog complete -- "${(@Q)words[2,CURRENT]}" 2> /dev/null)}")
-                    if [[ -n "$found" ]]; then compadd -a found; else _files; fi
+                    found=("${(@f)$(keptlog complete -- "${(@Q)words[2,CURRENT-1]}" "${(Q)PREFIX}" 2> /dev/null)}")
+                    if (( $? == 3 )); then compset -P '--[^=]#='; _files; elif [[ -n "$found" ]]; then compadd -a found; fi
                 }
                 (( $+functions[compdef] )) || { autoload -Uz compinit && compinit; }
                 if [[ "$funcstack[1]" = _keptlog ]]; then _keptlog; else compdef _keptlog keptlog; fi
@@ -60,8 +67,12 @@ final class CompletionCommand implements Callable<Integer> {
         fish(
                 """
                 function __keptlog
-                    set -l found (keptlog complete -- (commandline -opc)[2..] (commandline -ct) 2> /dev/null)
-                    if set -q found[1]; printf '%s\\n' $found; else; __fish_complete_path (commandline -ct); end
+                    set -l begun (commandline -ct | string replace -r '^["\\']' '' | string replace -ra '\\\\\\\\(.)' '$1')
+                    keptlog complete -- (commandline -opc)[2..] "$begun" 2> /dev/null
+                    if test $status = 3
+                        set -l option (string match -r '^--[^=]*=' -- "$begun")
+                        printf '%s\\n' "$option"(__fish_complete_path (string replace -r '^--[^=]*=' '' -- "$begun"))
+                    end
                 end
                 complete -c keptlog -f -a '(__keptlog)'
                 """);
@@ -82,9 +93,11 @@ final class CompletionCommand implements Callable<Integer> {
         return 0;
     }
 
-    /** Prints what the last of these words can be, one a line. Prints nothing where a file name is expected or the server gives no names. */
+    /** Prints what the last of these words can be, one a line. Prints nothing when the server gives no names. Where a file is expected, the exit code tells the shell to complete it. */
     @Command(name = "complete", hidden = true, description = "Called by the scripts of 'keptlog completion'.")
     static final class Complete implements Callable<Integer> {
+        static final int FILE_EXPECTED = 3;
+
         /** Reads the connection from the words, which may have other options and may be incomplete. */
         @Command
         private static final class Connection {
@@ -95,13 +108,15 @@ final class CompletionCommand implements Callable<Integer> {
         @Parameters(arity = "0..*")
         private List<String> words = List.of();
 
+        private boolean fileExpected;
+
         @Override
         public Integer call() {
             String begun = words.isEmpty() ? "" : words.getLast();
             candidates(words.subList(0, Math.max(0, words.size() - 1)), begun)
                     .filter(candidate -> candidate.startsWith(begun))
                     .forEach(System.out::println);
-            return 0;
+            return fileExpected ? FILE_EXPECTED : 0;
         }
 
         private Stream<String> candidates(List<String> before, String begun) {
@@ -162,11 +177,13 @@ final class CompletionCommand implements Callable<Integer> {
         }
 
         private Stream<String> values(ArgSpec parameter, List<String> parameters) {
+            fileExpected = List.of(parameter.auxiliaryTypes()).contains(Path.class);
             try {
                 return switch (parameter.paramLabel()) {
                     case "STREAM" -> names("/streams", "name");
                     case "TOPIC" -> names(ServerClient.path("streams", parameters.getFirst(), "topics"), "name");
                     case "USER" -> names("/users", "username");
+                    case "TOKEN" -> names("/personal-access-tokens", "name");
                     case "PROFILE" -> Profiles.load(System.getenv()).all().keySet().stream();
                     default -> listed(parameter.completionCandidates());
                 };

@@ -191,7 +191,8 @@ final class RepairCommand implements Callable<Integer> {
             output.print(
                     result,
                     "Repaired " + describe(plan) + "\nThe old files are in " + backup
-                            + ". Delete them when you no longer need them.");
+                            + ". Delete them when you no longer need them."
+                            + "\nA new recovery report records the repair. After the next start, see 'keptlog recovery list'.");
             return DONE;
         }
     }

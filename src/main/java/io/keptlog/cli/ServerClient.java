@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli;
 
+import io.keptlog.service.TokenService;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.ConnectException;
@@ -154,7 +155,10 @@ final class ServerClient implements AutoCloseable {
      */
     record Credentials(String header, String origin) {
         static Credentials token(String token, String source) {
-            return new Credentials("Bearer " + token, "The token came from " + source + ".");
+            String advice = token.startsWith(TokenService.PREFIX)
+                    ? ""
+                    : " It is not a personal access token; create one with 'keptlog token create'.";
+            return new Credentials("Bearer " + token, "The token came from " + source + "." + advice);
         }
 
         static Credentials password(String username, String password, String source) {

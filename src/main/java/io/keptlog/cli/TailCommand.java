@@ -8,6 +8,9 @@ import io.keptlog.cli.SharedOptions.TopicName;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.LocalDate;
+import java.time.LocalDateTime;
+import java.time.ZoneOffset;
 import java.time.format.DateTimeParseException;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -42,7 +45,7 @@ final class TailCommand extends ServerCommand {
             names = "--from",
             paramLabel = "WHERE",
             description =
-                    "Where to begin instead: first, an offset, a time such as 2026-11-30T16:00:00Z, or an age such as 15m (s, m, h or d).")
+                    "Where to begin instead: first, an offset, a time such as 2026-11-30T16:00:00Z or 2026-11-30 (UTC unless it has an offset), or an age such as 15m (s, m, h or d).")
     private @Nullable String from;
 
     @Option(
@@ -99,6 +102,12 @@ final class TailCommand extends ServerCommand {
     }
 
     private static Instant time(String text) {
+        if (text.matches("[0-9-]{10}")) {
+            return LocalDate.parse(text).atStartOfDay().toInstant(ZoneOffset.UTC);
+        }
+        if (text.matches("[0-9-]{10}[ T][0-9:.]+")) {
+            return LocalDateTime.parse(text.replace(' ', 'T')).toInstant(ZoneOffset.UTC);
+        }
         if (!text.matches("\\d{1,4}[smhd]")) {
             return Instant.parse(text);
         }

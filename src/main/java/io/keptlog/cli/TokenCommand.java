@@ -63,7 +63,7 @@ final class TokenCommand {
     void delete(
             @Mixin ServerOptions server,
             @Mixin OutputOption output,
-            @Parameters(paramLabel = "NAME", description = "Name of the token.") String name)
+            @Parameters(paramLabel = "TOKEN", description = "Name of the token.") String name)
             throws IOException, InterruptedException {
         try (ServerClient client = server.connect()) {
             client.delete(ServerClient.path("personal-access-tokens", name));

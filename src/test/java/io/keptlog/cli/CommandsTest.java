@@ -65,6 +65,13 @@ class CommandsTest {
     }
 
     @Test
+    void theValueOfAnUnknownOptionIsNotRepeated() {
+        assertThat(told("stream", "list", "--password", "hunter2") + told("stream", "list", "--token=hunter2"))
+                .contains("'--password'", "'--token'")
+                .doesNotContain("hunter2");
+    }
+
+    @Test
     void whoCannotReachTheServerIsToldWhatToDo(@TempDir Path directory) throws IOException {
         String password =
                 Files.writeString(directory.resolve("password"), "secret\n").toString();

@@ -95,4 +95,26 @@ class CompletionCommandTest {
                 """;
         assertThat(Shell.run("bash", "-c", script + "\n" + tab).strip()).isEqualTo("new\\ orders");
     }
+
+    @Test
+    void bashCompletesInsideAnOpenQuote() {
+        Assumptions.assumeTrue(Shell.has("bash"));
+        String script = String.join("\n", printed(List.of("completion", "bash")));
+        String tab =
+                """
+                keptlog() { [ "$4|$5" = 'shop|ne' ] && echo 'new orders'; }
+                COMP_LINE='keptlog tail shop "ne' COMP_POINT=99 _keptlog
+                echo "${COMPREPLY[@]}"
+                """;
+        assertThat(Shell.run("bash", "-c", script + "\n" + tab).strip()).isEqualTo("new orders");
+    }
+
+    @Test
+    void filesAreOfferedOnlyWhereAFileIsExpected() {
+        int file = CompletionCommand.Complete.FILE_EXPECTED;
+        assertThat(Commands.run("complete", "--", "tail", "--token-file=la")).hasValue(file);
+        assertThat(Commands.run("complete", "--", "produce", "s", "t", "a", "")).hasValue(file);
+        assertThat(Commands.run("complete", "--", "verify", "--data-dir", "")).hasValue(file);
+        assertThat(Commands.run("complete", "--", "stream", "create", "la")).hasValue(0);
+    }
 }

@@ -101,6 +101,14 @@ class ServerCommandsTest {
     }
 
     @Test
+    void tailTakesADateOrATimeWithoutAZoneAsUtc() throws IOException {
+        reply("kind=timestamp&value=86400000000\\b", 200, NEWEST);
+        for (String from : List.of("1970-01-02", "1970-01-02T00:00", "1970-01-02T01:00:00+01:00")) {
+            assertThat(run("tail shop orders --count 1 --from " + from).out()).isEqualTo("rain\n");
+        }
+    }
+
+    @Test
     void aPurgeNeedsAConfirmation() throws IOException {
         reply("/streams/shop/topics/orders/purge$", 200, "");
 

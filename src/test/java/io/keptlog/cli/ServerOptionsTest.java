@@ -148,6 +148,11 @@ class ServerOptionsTest {
 
         assertThat(asking.server.credentials(SERVER))
                 .hasToString("The user was root, and the password came from KEPTLOG_ROOT_PASSWORD.");
+        assertThat(new Asking(Map.of("KEPTLOG_CLIENT_TOKEN", "bad"))
+                        .server
+                        .credentials(SERVER)
+                        .origin())
+                .contains("KEPTLOG_CLIENT_TOKEN", "keptlog token create");
     }
 
     @Test

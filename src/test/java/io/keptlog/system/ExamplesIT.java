@@ -82,27 +82,25 @@ class ExamplesIT {
         return eachService(0, port, arguments);
     }
 
-    /** Runs all services at the same time, each in its own directory. Returns what they have printed. */
+    /** Runs all services at the same time, in the same directory, as the README does. Returns what they have printed. */
     private Map<String, String> eachService(int exitCode, int port, String... arguments) {
         var outputs = new ConcurrentHashMap<String, String>();
         CompletableFuture.allOf(SERVICES.entrySet().stream()
                         .map(service -> CompletableFuture.runAsync(
-                                () -> outputs.put(
-                                        service.getKey(),
-                                        run(service.getKey(), service.getValue(), exitCode, port, arguments)),
+                                () -> outputs.put(service.getKey(), run(service.getValue(), exitCode, port, arguments)),
                                 task -> Thread.ofVirtual().start(task)))
                         .toArray(CompletableFuture[]::new))
                 .join();
         return outputs;
     }
 
-    private String run(String name, List<String> program, int exitCode, int port, String... arguments) {
+    private String run(List<String> program, int exitCode, int port, String... arguments) {
         try {
             var process = new ProcessBuilder();
             process.command(
                     Stream.concat(program.stream(), Stream.of(arguments)).toList());
-            process.directory(Files.createDirectories(directory.resolve("service-" + name))
-                    .toFile());
+            process.directory(
+                    Files.createDirectories(directory.resolve("services")).toFile());
             process.environment().putAll(ServerProcess.ROOT);
             process.environment().put("KEPTLOG_CLIENT_URL", "http://127.0.0.1:" + port);
             Shell.Outcome outcome = Shell.tryRun(process);

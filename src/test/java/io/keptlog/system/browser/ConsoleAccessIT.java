@@ -21,8 +21,6 @@ class ConsoleAccessIT extends ConsoleFixture {
         browser.reload();
         browser.find("h1", "Overview");
         client.as("Bearer " + token).get("/streams").expect(200);
-        // The overview polls, and a poll that is refused during the logout would be reported as an expired session.
-        browser.page("/tokens");
         browser.click("button[aria-label='Log out']");
         browser.awaitText(".reason", "You are logged out.");
         client.as("Bearer " + token).get("/streams").expect(401);
@@ -252,5 +250,18 @@ class ConsoleAccessIT extends ConsoleFixture {
         assertThat(texts("main [role=alert]")).isEmpty();
         browser.click("main a", "Your access tokens");
         browser.awaitText("main", "No tokens");
+    }
+
+    @Test
+    void aLoginWithATokenShowsTheUsersName() {
+        String token = client.post("/personal-access-tokens", "{'name': 'named', 'expiry': 0}")
+                .text("/token");
+        browser.openAsAStranger();
+        browser.click("summary", "Use a personal access token instead");
+        browser.type("token", token);
+        browser.button("Log in with token");
+
+        browser.awaitText("a.who", Client.USERNAME);
+        client.delete("/personal-access-tokens/named").expect(204);
     }
 }
