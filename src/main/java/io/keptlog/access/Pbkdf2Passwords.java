@@ -21,11 +21,19 @@ public final class Pbkdf2Passwords implements PasswordHashing {
     /** Length of salt and hash. */
     private static final int ENCODED_BYTES = 16 + 32;
 
-    private final PasswordEncoder encoder = Pbkdf2PasswordEncoder.defaultsForSpringSecurity_v5_8();
+    private final PasswordEncoder encoder;
     private final Semaphore turns =
             new Semaphore(Math.max(1, Runtime.getRuntime().availableProcessors() / 2), true);
     /** New passwords are hashed one at a time, so that creating many users does not delay logins. */
     private final Semaphore creating = new Semaphore(1, true);
+
+    public Pbkdf2Passwords() {
+        this(Pbkdf2PasswordEncoder.defaultsForSpringSecurity_v5_8());
+    }
+
+    Pbkdf2Passwords(PasswordEncoder encoder) {
+        this.encoder = encoder;
+    }
 
     @Override
     public String hash(String password) {

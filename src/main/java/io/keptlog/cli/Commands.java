@@ -113,7 +113,7 @@ public final class Commands {
                     .orElseThrow();
             Output.error(
                     Output.MISUSED,
-                    "Unknown argument '" + unknown
+                    "Unknown argument '" + unknown.replaceFirst("(?s)=.*", "")
                             + "'. Options come after the command, as in 'keptlog stream list -o json'."
                             + " Settings of the server look like --server.port=3000. 'keptlog --help' lists the commands.");
             return OptionalInt.of(CommandLine.ExitCode.USAGE);

@@ -46,6 +46,8 @@ final class CompletionCommand implements Callable<Integer> {
                     [[ $? = 3 ]] || compopt +o default 2> /dev/null
                     [[ $found ]] || return
                     while IFS= read -r word; do
+                        # Anybody may have chosen the name, and inside of quotes nothing escapes it.
+                        [[ $quote && $word = *[\\"\\'\\$\\`\\\\!]* ]] && continue
                         # Outside of quotes, bash replaces only the part after the last = or colon.
                         [[ $quote ]] || printf -v word %q "${word#"${last%"${last##*[=:]}"}"}"
                         COMPREPLY+=("$word")

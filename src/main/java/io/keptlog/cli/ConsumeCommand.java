@@ -144,7 +144,7 @@ final class ConsumeCommand extends ServerCommand {
         if (shown > 0 && !noStore) {
             long offset =
                     reply.path("messages").get(shown - 1).at("/header/offset").asLong();
-            boolean unused = request(isRetry -> store(client, reader, offset, isRetry));
+            boolean unused = request(isRetry -> store(client, reader, offset));
         }
         toStore.addAndGet(-shown);
         return shown > 0 || reader.next() != before;
@@ -200,10 +200,11 @@ final class ConsumeCommand extends ServerCommand {
     }
 
     /** Returns false if a purge or a recovery has removed the message. Its offset would skip new messages, and the next read reports that. */
-    private boolean store(ServerClient client, PartitionReader reader, long offset, boolean isRetry)
+    private boolean store(ServerClient client, PartitionReader reader, long offset)
             throws IOException, InterruptedException {
         try {
-            if (isRetry && reader.wasCut()) {
+            // Printing can take so long that the server crashes meanwhile, and gives the offset to another message.
+            if (reader.wasCut()) {
                 return false;
             }
             consumer.store(client, topic, reader.partition(), offset, reader.context());

@@ -140,6 +140,7 @@ final class ReadOptions {
         private String start;
         private @Nullable String epoch;
         private @Nullable JsonNode context;
+        private boolean hasReply;
         private long next;
 
         /**
@@ -174,12 +175,13 @@ final class ReadOptions {
          * requests.
          *
          * @param count maximum number of messages
-         * @param waitMillis how long the server waits for a message when there is none
+         * @param waitMillis how long the server waits for a message when there is none. The first poll never waits: without the epoch and
+         *     context of a reply, it would not notice a purge or a recovery in the meantime
          * @return the reply of the poll
          */
         JsonNode read(int count, long waitMillis) throws IOException, InterruptedException {
             try {
-                return poll(count, waitMillis);
+                return poll(count, hasReply ? waitMillis : 0);
             } catch (ServerRefused e) {
                 if (!e.isPurged()) {
                     throw e;
@@ -190,13 +192,22 @@ final class ReadOptions {
                 next = 0;
                 epoch = null;
                 context = null;
-                return poll(count, waitMillis);
+                hasReply = false;
+                return poll(count, 0);
             }
         }
 
         /** Whether a recovery has removed messages that this reader has seen. Does not move the reader. */
         boolean wasCut() throws IOException, InterruptedException {
-            return isCut(send(1, 0).path("gap"));
+            try {
+                return isCut(send(1, 0).path("gap"));
+            } catch (ServerRefused e) {
+                // That is about the next message, and the next read reports it.
+                if (e.isDamage()) {
+                    return false;
+                }
+                throw e;
+            }
         }
 
         private static boolean isCut(JsonNode gap) {
@@ -219,6 +230,7 @@ final class ReadOptions {
             JsonNode reply = send(count, waitMillis);
             epoch = reply.path("epoch").asString(null);
             context = reply.get("context");
+            hasReply = true;
             if (moveOn(reply)) {
                 backoff.reset();
             } else if (waitMillis > 0

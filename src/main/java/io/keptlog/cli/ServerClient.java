@@ -18,6 +18,7 @@ import java.net.http.HttpRequest.BodyPublisher;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.net.http.HttpTimeoutException;
 import java.nio.channels.UnresolvedAddressException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -36,8 +37,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import javax.net.ssl.HttpsURLConnection;
@@ -220,16 +224,29 @@ final class ServerClient implements AutoCloseable {
             throws IOException, InterruptedException {
         return atAnyServer(method, path, target -> {
             HttpRequest.Builder request = HttpRequest.newBuilder(target)
-                    .timeout(TIMEOUT)
                     .header("Authorization", credentials.header())
                     .method(method, body);
             headers.forEach(request::header);
-            HttpResponse<byte[]> response = http().send(request.build(), BodyHandlers.ofByteArray());
+            HttpResponse<byte[]> response =
+                    whole(http().sendAsync(request.build(), BodyHandlers.ofByteArray()), TIMEOUT);
             return new Answer(
                     response.statusCode(),
                     response.headers().firstValue(RETRY_AFTER).orElse(null),
                     response.body());
         });
+    }
+
+    /** Waits for a response with its body. A request's own timeout ends when the headers arrive. */
+    static <T> T whole(Future<T> response, Duration timeout) throws IOException, InterruptedException {
+        try {
+            return response.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
+        } catch (TimeoutException e) {
+            throw new HttpTimeoutException("it took longer than " + timeout.toSeconds() + " s");
+        } catch (ExecutionException e) {
+            throw e.getCause() instanceof IOException failure ? failure : new IOException(e.getCause());
+        } finally {
+            response.cancel(true);
+        }
     }
 
     private interface Exchange<E extends Exception> {

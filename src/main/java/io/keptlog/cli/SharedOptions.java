@@ -257,11 +257,11 @@ final class SharedOptions {
         Credentials credentials(URI server) throws IOException {
             requireOneSecret();
             if (tokenFile != null) {
-                return Credentials.token(firstLine(tokenFile), tokenFile.toString());
+                return token(firstLine(tokenFile), tokenFile.toString());
             }
             Optional<String> token = passwordFile == null && username == null ? variable("TOKEN") : Optional.empty();
             if (token.isPresent()) {
-                return Credentials.token(token.get(), "KEPTLOG_CLIENT_TOKEN");
+                return token(token.get().strip(), "KEPTLOG_CLIENT_TOKEN");
             }
             String name = username != null
                     ? username
@@ -280,6 +280,14 @@ final class SharedOptions {
                     .map(typed -> Credentials.password(name, typed, "the prompt"))
                     .orElseThrow(() -> new IOException("No password or token. Set KEPTLOG_CLIENT_PASSWORD or"
                             + " KEPTLOG_CLIENT_TOKEN, or use --password-file or --token-file."));
+        }
+
+        /** The JDK refuses other characters with an error that repeats the token. */
+        private static Credentials token(String token, String source) throws ServerCommand.Misuse {
+            if (!token.matches("\\p{Graph}+")) {
+                throw new ServerCommand.Misuse("The token in " + source + " contains characters that no token has.");
+            }
+            return Credentials.token(token, source);
         }
 
         static String firstLine(Path file) throws IOException {

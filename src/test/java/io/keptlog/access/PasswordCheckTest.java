@@ -18,18 +18,21 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorCompletionService;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
-import org.junit.jupiter.api.Tag;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.springframework.security.crypto.password.PasswordEncoder;
 
 class PasswordCheckTest {
     private static final int THREADS = 8;
@@ -212,46 +215,45 @@ class PasswordCheckTest {
         assertThat(hashed).hasValue(places);
     }
 
-    /** One core hashes here: without shares the owner would wait for all that came before. */
+    /** Few cores hash: without shares, the owner would wait for all that came before. */
     @Test
-    @Tag("long")
     void aFloodFromOneAddressDelaysALoginFromAnotherByNoMoreThanTheHashesThatHadBegun() throws Exception {
-        var pbkdf2 = new Pbkdf2Passwords();
-        var done = new AtomicInteger();
-        var doneWithOwner = new AtomicInteger();
-        var counting = new PasswordHashing() {
+        List<String> begun = new CopyOnWriteArrayList<>();
+        var inTurns = new Pbkdf2Passwords(new PasswordEncoder() {
             @Override
-            public String hash(String password) {
-                return pbkdf2.hash(password);
+            public String encode(CharSequence password) {
+                return hashing.hash(password.toString());
             }
 
             @Override
-            public boolean matches(String password, String hash) {
-                try {
-                    return pbkdf2.matches(password, hash);
-                } finally {
-                    int count = done.incrementAndGet();
-                    if (password.equals("secret")) {
-                        doneWithOwner.set(count);
-                    }
-                }
+            public boolean matches(CharSequence password, String hash) {
+                begun.add(password.toString());
+                return hashing.matches(password.toString(), hash);
             }
-        };
-        var store = new UserService(new InMemoryCatalog(), counting, InstantSource.system());
+        });
+        var store = new UserService(new InMemoryCatalog(), inTurns, InstantSource.system());
         store.createRoot("iggy", "secret");
-        var busy = new PasswordCheck(store, counting, InstantSource.system());
-        try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
-            for (int i = 0; i < 64; i++) {
-                String name = i % 2 == 0 ? "iggy" : "name " + i;
-                String guess = "wrong " + i;
-                threads.execute(() -> answer(busy, name, guess, "192.0.2.1"));
-            }
-            await().atMost(Duration.ofSeconds(60)).until(() -> done.get() > 0);
-            int before = done.get();
-            assertThat(answer(busy, "iggy", "secret", "192.0.2.2")).isEqualTo("iggy");
-            assertThat(doneWithOwner.get() - before)
-                    .as("hashes, with the owner's own")
-                    .isBetween(1, 4);
+        var busy = new PasswordCheck(store, inTurns, InstantSource.system());
+        List<Thread> flood = IntStream.range(0, 64)
+                .mapToObj(i -> Thread.startVirtualThread(
+                        () -> answer(busy, i % 2 == 0 ? "iggy" : "name " + i, "wrong " + i, "192.0.2.1")))
+                .toList();
+        awaitWaiting(flood);
+        var login = new FutureTask<>(() -> answer(busy, "iggy", "secret", "192.0.2.2"));
+        awaitWaiting(List.of(Thread.startVirtualThread(login)));
+
+        released.countDown();
+
+        assertThat(login.get(30, TimeUnit.SECONDS)).isEqualTo("iggy");
+        assertThat(begun.indexOf("secret")).as("hashes before the owner's").isBetween(1, 3);
+        for (Thread guess : flood) {
+            guess.join();
         }
+    }
+
+    /** Or ended, because it was refused. */
+    private static void awaitWaiting(List<Thread> threads) {
+        await().atMost(Duration.ofSeconds(30)).until(() -> threads.stream()
+                .allMatch(thread -> thread.getState() == Thread.State.TIMED_WAITING || !thread.isAlive()));
     }
 }

@@ -40,7 +40,7 @@ class CommandsTest {
         assertThat(told("produse", "shop", "lines"))
                 .contains("produse")
                 .containsPattern("Did you mean: .*keptlog produce");
-        assertThat(told("--port=99")).contains("Unknown argument '--port=99'").contains("--server.port=3000");
+        assertThat(told("--port=99")).contains("Unknown argument '--port'").contains("--server.port=3000");
         assertThat(told("--server.port=0", "health")).contains("Unknown argument 'health'");
         assertThat(told("-p", "99")).contains("'-p'");
     }
@@ -68,6 +68,9 @@ class CommandsTest {
     void theValueOfAnUnknownOptionIsNotRepeated() {
         assertThat(told("stream", "list", "--password", "hunter2") + told("stream", "list", "--token=hunter2"))
                 .contains("'--password'", "'--token'")
+                .doesNotContain("hunter2");
+        assertThat(told("--password=hunter2", "stream", "list"))
+                .contains("'--password'")
                 .doesNotContain("hunter2");
     }
 

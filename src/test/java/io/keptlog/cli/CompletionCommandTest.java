@@ -97,12 +97,12 @@ class CompletionCommandTest {
     }
 
     @Test
-    void bashCompletesInsideAnOpenQuote() {
+    void bashCompletesInsideAnOpenQuoteButNotWithShellCode() {
         Assumptions.assumeTrue(Shell.has("bash"));
         String script = String.join("\n", printed(List.of("completion", "bash")));
         String tab =
                 """
-                keptlog() { [ "$4|$5" = 'shop|ne' ] && echo 'new orders'; }
+                keptlog() { [ "$4|$5" = 'shop|ne' ] && printf '%s\\n' 'ne$(x)' 'ne`x`' 'ne"' "ne'" 'ne!' 'ne\\' 'new orders'; }
                 COMP_LINE='keptlog tail shop "ne' COMP_POINT=99 _keptlog
                 echo "${COMPREPLY[@]}"
                 """;

@@ -3,6 +3,7 @@ package io.keptlog.cli;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
@@ -13,9 +14,11 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
@@ -146,6 +149,7 @@ class ServerCommandsTest {
         replyOnce("kind=first", 504, BUSY);
         replyOnce("kind=first", 502, "{}");
         reply("kind=first", 200, NEWEST);
+        reply("value=5", 200, EMPTY);
         reply("/consumer-offsets$", 200, "{}");
         Run run = run(FOLLOW + 1);
         assertThat(run.out()).isEqualTo("rain\n");
@@ -165,6 +169,7 @@ class ServerCommandsTest {
         reply("/consumer-offsets$", 200, "{}");
         reply("value=4", 200, NEWEST);
         reply("value=5", 200, NEWEST.replace('4', '5'));
+        reply("value=6", 200, EMPTY);
         assertThat(run(FOLLOW + 2)).returns(0, Run::exitCode).returns("rain\nrain\n", Run::out);
         assertThat(storedOffsets()).containsExactly("0/4", "0/4", "0/5");
     }
@@ -176,6 +181,7 @@ class ServerCommandsTest {
         reply("partition_id=1", SILENCE, "{}");
         reply("kind=first", 200, NEWEST);
         reply("value=5", 200, NEWEST.replace('4', '5'));
+        reply("value=6", 200, EMPTY);
         reply("/consumer-offsets$", 200, "{}");
         assertThat(run(FOLLOW + 2)).returns(0, Run::exitCode).returns("rain\nrain\n", Run::out);
         assertThat(storedOffsets()).containsExactly("2/4", "2/5");
@@ -199,10 +205,46 @@ class ServerCommandsTest {
         reply("kind=first", 200, NEWEST);
         replyOnce("/consumer-offsets$", 503, BUSY);
         reply("/consumer-offsets$", 200, "{}");
+        replyOnce("value=5", 200, EMPTY);
         reply("value=5", 200, CUT);
         reply("value=2", 200, NEWEST.replace('4', '2'));
+        reply("value=3", 200, EMPTY);
         assertThat(run(FOLLOW + 2).exitCode()).isZero();
         assertThat(storedOffsets()).containsExactly("0/4", "0/2");
+    }
+
+    @Test
+    void anOffsetIsNotStoredIfARecoveryHasRemovedItsMessageWhileItWasPrinted() throws IOException {
+        reply("kind=first", 200, NEWEST);
+        reply("value=5", 200, CUT);
+        reply("/consumer-offsets$", 200, "{}");
+        assertThat(run("consume shop orders --consumer c --count 1").exitCode()).isZero();
+        assertThat(storedOffsets()).isEmpty();
+    }
+
+    @Test
+    void anOffsetIsStoredEvenIfTheNextMessageIsDamaged() throws IOException {
+        reply("kind=first", 200, NEWEST);
+        reply("value=5", 500, DAMAGED);
+        reply("/consumer-offsets$", 200, "{}");
+        assertThat(run("consume shop orders --consumer c").exitCode()).isOne();
+        assertThat(storedOffsets()).containsExactly("0/4");
+    }
+
+    @Test
+    void aConsumerWaitsForMessagesOnlyWithTheEpochOfAnEarlierReply() throws IOException {
+        reply("/consumer-offsets\\?", 200, "{'stored_offset': 3}");
+        reply("epoch=7.*wait=", 200, NEWEST);
+        reply("wait=", 403, "{}");
+        reply("value=", 200, "{'epoch': 7, 'messages': []}");
+        assertThat(run(FOLLOW + "1 --no-store")).isEqualTo(new Run(0, "rain\n", ""));
+    }
+
+    @Test
+    void aReplyThatNeverEndsIsGivenUp() {
+        var reply = new CompletableFuture<String>();
+        assertThatIOException().isThrownBy(() -> ServerClient.whole(reply, Duration.ZERO));
+        assertThat(reply).isCancelled();
     }
 
     @Test

@@ -160,4 +160,12 @@ class ServerOptionsTest {
         assertThatThrownBy(() -> authorization(Map.of(), "--token-file", "a", "--password-file", "b"))
                 .hasMessageContaining("not both");
     }
+
+    @Test
+    void aTokenLosesItsLineFeedAndIsNeverRepeatedInAnError() throws IOException {
+        assertThat(authorization(Map.of("KEPTLOG_CLIENT_TOKEN", "secret\n"))).isEqualTo("Bearer secret");
+        assertThatThrownBy(() -> authorization(Map.of("KEPTLOG_CLIENT_TOKEN", "secret\nmore")))
+                .hasMessageContaining("KEPTLOG_CLIENT_TOKEN")
+                .hasMessageNotContaining("secret");
+    }
 }
