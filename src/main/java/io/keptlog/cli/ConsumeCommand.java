@@ -166,7 +166,7 @@ final class ConsumeCommand extends ServerCommand {
 
     private PartitionReader reader(ServerClient client, int partition) throws IOException, InterruptedException {
         String start = request(isRetry -> start(client, partition));
-        return new PartitionReader(client, topic.path(), partition, options.persisted, start);
+        return new PartitionReader(client, topic, partition, options.persisted, start);
     }
 
     /** Where to begin in a partition, as in the query of a poll. */

@@ -3,6 +3,7 @@ package io.keptlog.cli;
 
 import io.keptlog.cli.ServerClient.Backoff;
 import io.keptlog.cli.ServerClient.ServerRefused;
+import io.keptlog.cli.SharedOptions.ServerCommand.Impossible;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -39,6 +40,8 @@ final class Follower {
                     recovered();
                 }
                 return reply;
+            } catch (Impossible e) {
+                throw e;
             } catch (IOException e) {
                 if (Thread.interrupted()) {
                     throw new InterruptedException();

@@ -119,7 +119,7 @@ final class OffsetCommand {
         }
 
         private void skipAll(ServerClient client, int one) throws IOException, InterruptedException {
-            var reader = new PartitionReader(client, topic.path(), one, false, "kind=last");
+            var reader = new PartitionReader(client, topic, one, false, "kind=last");
             if (!reader.read(1, 0).path("messages").isEmpty()) {
                 consumer.store(client, topic, one, reader.next() - 1, reader.context());
             }

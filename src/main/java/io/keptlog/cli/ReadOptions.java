@@ -3,11 +3,14 @@ package io.keptlog.cli;
 
 import io.keptlog.cli.ServerClient.Backoff;
 import io.keptlog.cli.ServerClient.ServerRefused;
+import io.keptlog.cli.SharedOptions.ServerCommand.Impossible;
+import io.keptlog.cli.SharedOptions.TopicName;
 import io.keptlog.domain.Offsets;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
+import java.net.HttpURLConnection;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
@@ -133,6 +136,7 @@ final class ReadOptions {
         private static final long MILLIS_PER_SECOND = 1_000;
 
         private final ServerClient client;
+        private final TopicName topic;
         private final String messages;
         private final int partition;
         private final boolean persistedOnly;
@@ -144,12 +148,12 @@ final class ReadOptions {
         private long next;
 
         /**
-         * @param topic path of the topic
          * @param start where to begin, as in the query of a poll: kind=first, kind=last, kind=offset&value=7 …
          */
-        PartitionReader(ServerClient client, String topic, int partition, boolean persistedOnly, String start) {
+        PartitionReader(ServerClient client, TopicName topic, int partition, boolean persistedOnly, String start) {
             this.client = client;
-            this.messages = topic + "/messages?partition_id=" + partition + "&";
+            this.topic = topic;
+            this.messages = topic.path() + "/messages?partition_id=" + partition + "&";
             this.partition = partition;
             this.persistedOnly = persistedOnly;
             this.start = start;
@@ -221,8 +225,16 @@ final class ReadOptions {
                     + (context == null ? "" : "&context=" + ServerClient.encoded(context.toString()))
                     + (persistedOnly ? "&visibility=persisted" : "")
                     + (waitMillis > 0 ? "&wait=" + waitMillis / MILLIS_PER_SECOND + "s" : "");
-            return client.send("GET", messages + query, BodyPublishers.noBody(), Map.of())
-                    .json();
+            try {
+                return client.send("GET", messages + query, BodyPublishers.noBody(), Map.of())
+                        .json();
+            } catch (ServerRefused e) {
+                if (hasReply && e.status() == HttpURLConnection.HTTP_NOT_FOUND) {
+                    throw new Impossible("Partition " + partition + " of " + topic
+                            + " is gone. It was deleted, or its topic or stream was deleted or renamed.");
+                }
+                throw e;
+            }
         }
 
         private JsonNode poll(int count, long waitMillis) throws IOException, InterruptedException {

@@ -18,9 +18,9 @@ import tools.jackson.databind.JsonNode;
 
 @Command(
         name = "stream",
-        description = "Creates, lists, shows and deletes streams.",
+        description = "Creates, lists, shows, renames and deletes streams.",
         footer = ServerCommand.EXIT_CODES,
-        synopsisSubcommandLabel = "(create | list | show | delete)")
+        synopsisSubcommandLabel = "(create | list | show | update | delete)")
 final class StreamCommand {
     private static final Table STREAMS = new Table("ID", "NAME", "TOPICS", "MESSAGES", "SIZE");
 
@@ -81,6 +81,22 @@ final class StreamCommand {
                     TopicCommand.summary("Stream", found)
                             + TopicCommand.TOPICS.text(found.path("topics"), TopicCommand::row));
             TopicCommand.warnOfDamage(client, stream, found.path("topics"));
+        }
+    }
+
+    @Command(description = "Renames a stream. Clients that use its old name will no longer find it.")
+    void update(
+            @Mixin ServerOptions server,
+            @Mixin OutputOption output,
+            @Parameters(paramLabel = "STREAM", description = "Name or ID of the stream.") String stream,
+            @Option(names = "--name", required = true, paramLabel = "NAME", description = "New name of the stream.")
+                    String name)
+            throws IOException, InterruptedException {
+        SharedOptions.requireName(name);
+        try (ServerClient client = server.connect()) {
+            SharedOptions.requireUnambiguous(client, "/streams", "name", stream);
+            client.json("PUT", ServerClient.path("streams", stream), Map.of("name", name));
+            output.printDone("updated", name, "Renamed stream " + stream + " to " + name + ".");
         }
     }
 

@@ -75,7 +75,7 @@ final class TailCommand extends ServerCommand {
         var left = new AtomicLong(options.count());
         List<Callable<Boolean>> tasks = new ArrayList<>();
         for (int one : partitions) {
-            var reader = new PartitionReader(client, topic.path(), one, options.persisted, start());
+            var reader = new PartitionReader(client, topic, one, options.persisted, start());
             tasks.add(() -> follow(client, reader, left));
         }
         Follower.runAll(tasks, !follow);
@@ -148,7 +148,7 @@ final class TailCommand extends ServerCommand {
     }
 
     private void sayWhereItEnds(ServerClient client, int partition) throws IOException, InterruptedException {
-        var newest = new PartitionReader(client, topic.path(), partition, options.persisted, "kind=last");
+        var newest = new PartitionReader(client, topic, partition, options.persisted, "kind=last");
         boolean empty = read(newest, 1, false).path("messages").isEmpty();
         System.err.println("Partition " + partition + " has nothing from " + from + " on: it "
                 + (empty ? "is empty." : "ends at offset " + (newest.next() - 1) + ".")

@@ -73,7 +73,7 @@ async function createStream() {
   dialog('Create a stream', (close) =>
     form(
       [
-        field('Name', input('name', {required: true, ...NOT_AN_ID}), 'For example shop. It can be changed later.'),
+        field('Name', input('name', {required: true, ...NOT_AN_ID}), 'For example shop. To change it later, use “keptlog stream update”.'),
         options.length > 0 && h('details', {}, h('summary', {}, 'Options'), options.map((o) => field(STREAM_OPTIONS[o.key]?.label ?? o.key, optionControl(o), STREAM_OPTIONS[o.key]?.hint ?? o.description))),
       ],
       'Create',

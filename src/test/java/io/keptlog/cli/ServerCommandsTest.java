@@ -112,6 +112,23 @@ class ServerCommandsTest {
     }
 
     @Test
+    void aReaderSaysByNameThatItsTopicIsGone() throws IOException {
+        reply("kind=(last|first)", 200, NEWEST);
+        for (String command : List.of("tail shop orders", FOLLOW + 9)) {
+            Run run = run(command);
+            assertThat(run.exitCode()).isOne();
+            assertThat(run.err()).contains("Partition 0 of shop/orders is gone").hasLineCount(1);
+        }
+    }
+
+    @Test
+    void aStreamCanBeRenamed() throws IOException {
+        reply("/streams/shop$", 200, "{}");
+        assertThat(run("stream update shop --name store").out()).isEqualTo("Renamed stream shop to store.\n");
+        assertThat(sent).containsExactly(json("{'name': 'store'}"));
+    }
+
+    @Test
     void aPurgeNeedsAConfirmation() throws IOException {
         reply("/streams/shop/topics/orders/purge$", 200, "");
 
