@@ -6,6 +6,9 @@ const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
 const DECIMAL_UNITS = ['B', 'KB', 'MB', 'GB', 'TB', 'PB'];
 const AGO_UNITS = {s: 1_000_000n, m: 60_000_000n, min: 60_000_000n, h: 3_600_000_000n, d: 86_400_000_000n};
 const STEPS = [
+  // As the server counts them: 365.25 days, and a twelfth of that.
+  ['year', 31_557_600_000_000n],
+  ['month', 2_629_800_000_000n],
   ['day', 86_400_000_000n],
   ['hour', 3_600_000_000n],
   ['minute', 60_000_000n],
@@ -63,7 +66,7 @@ export function retention(value) {
   if (micros === MAX_U64) {
     return 'unlimited';
   }
-  const [name, step] = STEPS.find(([, s]) => micros % s === 0n && micros >= s) ?? STEPS[5];
+  const [name, step] = STEPS.find(([, s]) => micros % s === 0n && micros >= s) ?? STEPS.at(-1);
   const n = micros / step;
   return `${count(n)} ${name}${n === 1n ? '' : 's'}`;
 }

@@ -492,6 +492,10 @@ final class SharedOptions {
         /** Like {@link #partitions}, and warns of damage. */
         int[] partitionsToRead(ServerClient client, @Nullable Integer partition) throws IOException {
             int[] partitions = partitions(client, partition);
+            if (partitions.length == 0) {
+                throw new ServerCommand.Impossible(
+                        "Topic " + this + " has no partitions. " + TopicCommand.NO_PARTITIONS);
+            }
             warnOfProblems(client);
             return partitions;
         }

@@ -7,8 +7,10 @@ import io.keptlog.cli.SharedOptions.OutputOption;
 import io.keptlog.cli.SharedOptions.ServerCommand;
 import io.keptlog.cli.SharedOptions.ServerOptions;
 import io.keptlog.cli.SharedOptions.TopicName;
+import io.keptlog.service.Quantities;
 import java.io.IOException;
 import java.net.HttpURLConnection;
+import java.time.Month;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -226,6 +228,12 @@ final class TopicCommand {
 
     /** In the largest unit that needs no rounding. */
     private static String retention(long micros) {
+        long monthMicros = Quantities.YEAR_MICROS / Month.values().length;
+        if (micros > 0 && micros % monthMicros == 0) {
+            return micros % Quantities.YEAR_MICROS == 0
+                    ? Output.count(micros / Quantities.YEAR_MICROS, "year")
+                    : Output.count(micros / monthMicros, "month");
+        }
         TimeUnit unit = Stream.of(TimeUnit.DAYS, TimeUnit.HOURS, TimeUnit.MINUTES, TimeUnit.SECONDS)
                 .filter(one -> micros % one.toMicros(1) == 0)
                 .findFirst()
@@ -326,6 +334,10 @@ final class TopicCommand {
             @Mixin TopicName topic,
             @Parameters(index = "2", paramLabel = "COUNT", description = "How many partitions to add.") int count)
             throws IOException, InterruptedException {
+        if (count < 1) {
+            // The API's code for this is too_many_partitions.
+            throw new ServerCommand.Misuse("COUNT must be at least 1.");
+        }
         try (ServerClient client = server.connect()) {
             topic.requireUnambiguous(client);
             client.json("POST", topic.path() + "/partitions", Map.of("partitions_count", count));

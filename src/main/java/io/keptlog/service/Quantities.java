@@ -34,7 +34,7 @@ public final class Quantities {
     private static final long SECOND_MICROS = 1_000_000;
     private static final long DAY_MICROS = 86_400 * SECOND_MICROS;
     /** 365.25 days; a month is a twelfth of it. Iggy's clients use the same values. */
-    private static final long YEAR_MICROS = 31_557_600 * SECOND_MICROS;
+    public static final long YEAR_MICROS = 31_557_600 * SECOND_MICROS;
 
     private Quantities() {}
 

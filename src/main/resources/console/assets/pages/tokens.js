@@ -39,7 +39,7 @@ export async function tokensPage({signal, again}) {
 function createToken(again) {
   dialog('Create a token', (close) =>
     form(
-      [field('Name', input('name', {required: true}), '3 to 30 characters, for example the name of the application.'), field('Expires after', select('days', EXPIRES, '90'))],
+      [field('Name', input('name', {required: true}), 'For example the name of the application. 3 to 30 bytes; letters outside of ASCII take two or more.'), field('Expires after', select('days', EXPIRES, '90'))],
       'Create',
       async (values) => {
         const made = await post('/personal-access-tokens', {name: values.name, expiry: BigInt(values.days) * DAY_MICROS});

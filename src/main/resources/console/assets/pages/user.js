@@ -66,7 +66,7 @@ function changePassword(at, user) {
     form(
       [
         field('Current password', input('current', {required: true, type: 'password', autocomplete: 'current-password'}), `The current password of ${user.username}. If it is lost, use “keptlog reset-password”.`),
-        field('New password', input('next', {required: true, type: 'password', autocomplete: 'new-password'}), '3 to 100 characters. Other sessions of the user end; access tokens stay valid.'),
+        field('New password', input('next', {required: true, type: 'password', autocomplete: 'new-password'}), '3 to 100 bytes. Other sessions of the user end; access tokens stay valid.'),
       ],
       'Change',
       async (values) => {

@@ -30,8 +30,8 @@ function createUser() {
   dialog('Create a user', (close) =>
     form(
       [
-        field('Name', input('username', {required: true, ...NOT_AN_ID}), '3 to 50 characters.'),
-        field('Password', input('password', {required: true, type: 'password', autocomplete: 'new-password'}), '3 to 100 characters.'),
+        field('Name', input('username', {required: true, ...NOT_AN_ID}), '3 to 50 bytes. Letters outside of ASCII take two or more.'),
+        field('Password', input('password', {required: true, type: 'password', autocomplete: 'new-password'}), '3 to 100 bytes.'),
         permissionBoxes(),
       ],
       'Create',

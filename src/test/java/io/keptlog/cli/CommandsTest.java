@@ -242,6 +242,10 @@ class CommandsTest {
         assertThat(printed(directory, topic, "topic describe shop orders"))
                 .containsIgnoringWhitespaces(
                         "1 message, 4.7 MiB", "message_expiry 36 hours set", "max_topic_size unlimited default");
+        assertThat(printed(directory, topic.replace("129600000000", "15778800000000"), "topic show shop orders"))
+                .contains("6 months");
+        assertThat(printed(directory, topic.replace("129600000000", "31557600000000"), "topic show shop orders"))
+                .contains("1 year");
         assertThat(printed(directory, "[" + topic + "]", "stream ls")).contains("4.7 MiB");
         String user =
                 """

@@ -456,7 +456,16 @@ class ServerCommandsTest {
         reply("/partitions$", 200, "{}");
         assertThat(run("topic create shop orders -p 0").err()).contains("keptlog topic add-partitions");
         assertThat(run("topic add-partitions shop orders 2").out()).startsWith("Added 2 partitions to topic");
+        assertThat(run("topic add-partitions shop orders 0").err()).contains("at least 1");
         assertThat(sent).endsWith(json("{'partitions_count': 2}"));
+        reply("/streams/shop/topics/orders$", 200, "{'partitions_count': 0}");
+        for (String command : List.of("tail shop orders", FOLLOW + 1)) {
+            assertThat(run(command))
+                    .returns(1, Run::exitCode)
+                    .extracting(Run::err)
+                    .asString()
+                    .contains("has no partitions");
+        }
     }
 
     /** The first pattern that is found in a request decides its reply. */
