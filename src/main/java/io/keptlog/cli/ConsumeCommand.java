@@ -60,9 +60,10 @@ final class ConsumeCommand extends ServerCommand {
 
     private final Follower follower = new Follower();
     private final Semaphore connections = new Semaphore(Follower.CONNECTIONS_MAX, true);
-    /** What remains of --count. The command ends when all of it is stored, which is later than printed. */
+    /** How many of the --count messages are still to be printed. */
     private final AtomicLong toPrint = new AtomicLong();
 
+    /** How many still need their offset stored. The command ends when this reaches 0. */
     private final AtomicLong toStore = new AtomicLong();
 
     @Override
