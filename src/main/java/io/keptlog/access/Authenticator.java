@@ -3,7 +3,6 @@ package io.keptlog.access;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.service.TokenService;
 import io.keptlog.service.UserService;
@@ -48,7 +47,7 @@ public final class Authenticator {
         Caller.Session session = caller.session();
         if (session != null
                 && users.mayBeOutdated()
-                && session.expirySeconds() - Limits.SESSION_SECONDS < startSeconds) {
+                && session.expirySeconds() - Sessions.SESSION_SECONDS < startSeconds) {
             throw new KeptlogException(
                     ErrorCode.UNAUTHENTICATED,
                     "The server cannot tell whether this access token was revoked. Log in again.");

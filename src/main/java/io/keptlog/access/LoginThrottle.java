@@ -5,7 +5,6 @@ import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import java.net.InetAddress;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -26,11 +25,24 @@ import org.jspecify.annotations.Nullable;
  * one check at most. Successful logins do not count. Thread-safe. A restart resets the counters; memory is bounded.
  */
 public final class LoginThrottle {
-    private static final Duration WINDOW = Duration.ofSeconds(Limits.LOGIN_WINDOW_SECONDS);
+    /** Failed logins for one name from one address within {@link #LOGIN_WINDOW_SECONDS}. */
+    public static final int LOGIN_FAILURES_MAX = 10;
+    /** Failed logins from one address for any name within {@link #LOGIN_WINDOW_SECONDS}. */
+    public static final int LOGIN_FAILURES_PER_ADDRESS_MAX = 100;
+
+    public static final int LOGIN_WINDOW_SECONDS = 60;
+    /** Names and addresses whose failures are remembered; limits the memory that a distributed attack can take. */
+    private static final int LOGIN_FAILURES_TRACKED_MAX = 100_000;
+    /** Passwords for one name from one address that are being checked or wait for their turn. */
+    private static final int LOGINS_PENDING_MAX = 4;
+    /** The same for any name from one address: about as many as one core can hash before the last one has waited too long. */
+    private static final int LOGINS_PENDING_PER_ADDRESS_MAX = 16;
+
+    private static final Duration WINDOW = Duration.ofSeconds(LOGIN_WINDOW_SECONDS);
 
     private final InstantSource clock;
     private final Cache<String, Failures> failures = Caffeine.newBuilder()
-            .maximumSize(Limits.LOGIN_FAILURES_TRACKED_MAX)
+            .maximumSize(LOGIN_FAILURES_TRACKED_MAX)
             .expireAfterWrite(WINDOW)
             .build();
     /** By network; guarded by itself. Has only networks with a pending attempt, and each attempt occupies a connection. */
@@ -56,7 +68,7 @@ public final class LoginThrottle {
         Semaphore turn = enter(network, account);
         boolean mine = false;
         try {
-            mine = turn.tryAcquire(Limits.PASSWORD_HASH_WAIT_MILLIS, TimeUnit.MILLISECONDS);
+            mine = turn.tryAcquire(Pbkdf2Passwords.PASSWORD_HASH_WAIT_MILLIS, TimeUnit.MILLISECONDS);
             if (!mine) {
                 throw tooManyAtOnce();
             }
@@ -87,13 +99,13 @@ public final class LoginThrottle {
      * @throws KeptlogException TOO_MANY_LOGIN_ATTEMPTS with the time to wait
      */
     void failed(String network) {
-        requireFewer(failures.getIfPresent(network), Limits.LOGIN_FAILURES_PER_ADDRESS_MAX);
+        requireFewer(failures.getIfPresent(network), LOGIN_FAILURES_PER_ADDRESS_MAX);
         count(network);
     }
 
     private void requireFewFailures(String network, String account) {
-        requireFewer(failures.getIfPresent(account), Limits.LOGIN_FAILURES_MAX);
-        requireFewer(failures.getIfPresent(network), Limits.LOGIN_FAILURES_PER_ADDRESS_MAX);
+        requireFewer(failures.getIfPresent(account), LOGIN_FAILURES_MAX);
+        requireFewer(failures.getIfPresent(network), LOGIN_FAILURES_PER_ADDRESS_MAX);
     }
 
     private void requireFewer(@Nullable Failures counted, int max) {
@@ -123,8 +135,8 @@ public final class LoginThrottle {
         synchronized (pending) {
             Pending here =
                     pending.computeIfAbsent(network, n -> new Pending(new ArrayList<>(), new Semaphore(1, true)));
-            if (here.accounts().size() >= Limits.LOGINS_PENDING_PER_ADDRESS_MAX
-                    || Collections.frequency(here.accounts(), account) >= Limits.LOGINS_PENDING_MAX) {
+            if (here.accounts().size() >= LOGINS_PENDING_PER_ADDRESS_MAX
+                    || Collections.frequency(here.accounts(), account) >= LOGINS_PENDING_MAX) {
                 throw tooManyAtOnce();
             }
             here.accounts().add(account);

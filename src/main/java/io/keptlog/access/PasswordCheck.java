@@ -33,6 +33,9 @@ import org.jspecify.annotations.Nullable;
  * passwords.
  */
 public final class PasswordCheck {
+    /** Networks from which a user has logged in before and which the login throttle does not block: 100 KB per user. */
+    private static final int PASSWORD_NETWORKS_MAX = 1_000;
+
     private static final int KEY_BYTES = 32;
 
     private final UserService users;
@@ -137,7 +140,7 @@ public final class PasswordCheck {
 
     private static boolean answerOf(CompletableFuture<Boolean> other) {
         try {
-            return other.get(2L * Limits.PASSWORD_HASH_WAIT_MILLIS, TimeUnit.MILLISECONDS);
+            return other.get(2L * Pbkdf2Passwords.PASSWORD_HASH_WAIT_MILLIS, TimeUnit.MILLISECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw KeptlogException.retryable(ErrorCode.SHUTTING_DOWN, "The server is shutting down.", 1);
@@ -168,7 +171,7 @@ public final class PasswordCheck {
                                 ? old
                                 : new Verified(digest, ConcurrentHashMap.newKeySet()))
                 .networks();
-        if (networks.size() >= Limits.PASSWORD_NETWORKS_MAX) {
+        if (networks.size() >= PASSWORD_NETWORKS_MAX) {
             networks.remove(networks.iterator().next());
         }
         networks.add(network);

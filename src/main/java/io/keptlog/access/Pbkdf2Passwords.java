@@ -3,7 +3,6 @@ package io.keptlog.access;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.service.UserService.PasswordHashing;
 import java.security.SecureRandom;
 import java.util.HexFormat;
@@ -18,6 +17,9 @@ import org.springframework.security.crypto.password.Pbkdf2PasswordEncoder;
  * half of the cores hash at the same time, so that a flood of logins cannot slow down the log.
  */
 public final class Pbkdf2Passwords implements PasswordHashing {
+    /** How long a login waits for its turn to hash a password before it is told that the server is busy. */
+    static final int PASSWORD_HASH_WAIT_MILLIS = 5_000;
+
     /** Length of salt and hash. */
     private static final int ENCODED_BYTES = 16 + 32;
 
@@ -63,7 +65,7 @@ public final class Pbkdf2Passwords implements PasswordHashing {
     private static <T> T inTurn(Semaphore turns, Supplier<T> work) {
         boolean mine = false;
         try {
-            mine = turns.tryAcquire(Limits.PASSWORD_HASH_WAIT_MILLIS, TimeUnit.MILLISECONDS);
+            mine = turns.tryAcquire(PASSWORD_HASH_WAIT_MILLIS, TimeUnit.MILLISECONDS);
             if (!mine) {
                 throw KeptlogException.retryable(
                         ErrorCode.SERVER_BUSY, "Too many logins are in progress; retry in 1 s.", 1);

@@ -5,7 +5,6 @@ import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.catalog.UserEntry.TokenEntry;
 import io.keptlog.service.Micros;
@@ -39,24 +38,35 @@ import org.springframework.security.oauth2.jwt.NimbusJwtEncoder;
  * password continues. A token created from a personal access token contains the digest of that token, and ends when it is deleted.
  */
 public final class Sessions {
+    /** Lifetime of a JWT. */
+    static final int SESSION_SECONDS = 3_600;
+    /** The server's own tokens have about 350 characters. */
+    private static final int SESSION_TOKEN_MAX_CHARS = 1_000;
+    /** Verified JWTs that are cached, so that their next request needs no signature check. */
+    private static final int SESSIONS_CACHED_MAX = 10_000;
+    /** Token refreshes of one user per minute. Each changes the catalog, and a client needs one per hour. */
+    public static final int REFRESHES_PER_MINUTE_MAX = 60;
+    /** Users whose refreshes are counted at the same time. */
+    private static final int REFRESHING_USERS_MAX = 10_000;
+
     private static final String GENERATION = "gen";
     private static final String MADE_FROM = "pat";
     /** Decoders ignore other characters, so any text could follow a valid signature. */
-    private static final Pattern JWT = Pattern.compile("[A-Za-z0-9_.-]{1," + Limits.SESSION_TOKEN_MAX_CHARS + "}");
+    private static final Pattern JWT = Pattern.compile("[A-Za-z0-9_.-]{1," + SESSION_TOKEN_MAX_CHARS + "}");
 
     private final UserService users;
     private final InstantSource clock;
     private final JwtEncoder encoder;
     private final JwtDecoder decoder;
     private final Cache<String, Verified> verified = Caffeine.newBuilder()
-            .maximumSize(Limits.SESSIONS_CACHED_MAX)
-            .expireAfterWrite(Duration.ofSeconds(Limits.SESSION_SECONDS))
+            .maximumSize(SESSIONS_CACHED_MAX)
+            .expireAfterWrite(Duration.ofSeconds(SESSION_SECONDS))
             // The cache's maintenance is short; passing it to another thread would cost each request more.
             .executor(Runnable::run)
             .build();
     /** Refreshes during the last minute, by user id. */
     private final Cache<Integer, Refreshes> refreshes =
-            Caffeine.newBuilder().maximumSize(Limits.REFRESHING_USERS_MAX).build();
+            Caffeine.newBuilder().maximumSize(REFRESHING_USERS_MAX).build();
 
     public Sessions(SigningKey key, UserService users, InstantSource clock) {
         this.users = users;
@@ -103,7 +113,7 @@ public final class Sessions {
 
     private Issued issue(int userId, int generation, @Nullable String madeFrom) {
         Instant now = clock.instant();
-        long expirySeconds = now.getEpochSecond() + Limits.SESSION_SECONDS;
+        long expirySeconds = now.getEpochSecond() + SESSION_SECONDS;
         var claims = JwtClaimsSet.builder()
                 .id(UserEntry.newSession(userId))
                 .subject(Integer.toString(userId))
@@ -184,10 +194,10 @@ public final class Sessions {
                         (id, old) -> old == null || Math.abs(now - old.firstAtSeconds()) >= 60
                                 ? new Refreshes(1, now)
                                 : new Refreshes(old.count() + 1, old.firstAtSeconds()));
-        if (counted.count() > Limits.REFRESHES_PER_MINUTE_MAX) {
+        if (counted.count() > REFRESHES_PER_MINUTE_MAX) {
             throw KeptlogException.retryable(
                     ErrorCode.TOO_MANY_LOGIN_ATTEMPTS,
-                    "A user can refresh access tokens at most " + Limits.REFRESHES_PER_MINUTE_MAX + " times a minute.",
+                    "A user can refresh access tokens at most " + REFRESHES_PER_MINUTE_MAX + " times a minute.",
                     (int) (counted.firstAtSeconds() + 60 - now));
         }
     }

@@ -12,7 +12,6 @@ import io.keptlog.domain.ClusterView.BrokerStatus;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.storage.Catalog;
@@ -39,6 +38,9 @@ import org.slf4j.LoggerFactory;
  * A broker's store on BookKeeper and ZooKeeper. Creates and connects everything in this package, starts it and stops it. A server without a cluster loads none of it.
  */
 public final class BookKeeperStore implements AutoCloseable {
+    /** A bookie that has been away for this long counts as lost; if the write quorum is guaranteed, its entries are copied to another one. */
+    private static final int DEPTH_BOOKIE_GONE_MILLIS = 60_000;
+
     private static final Logger LOG = LoggerFactory.getLogger(BookKeeperStore.class);
     private static final int TELL_BROKERS_MILLIS = 1_000;
     private static final int HANDOVER_MILLIS = 5_000;
@@ -112,7 +114,7 @@ public final class BookKeeperStore implements AutoCloseable {
                 reports,
                 clock,
                 settled,
-                Duration.ofMillis(Limits.DEPTH_BOOKIE_GONE_MILLIS),
+                Duration.ofMillis(DEPTH_BOOKIE_GONE_MILLIS),
                 settings.auditBytesPerSecond());
         replication = new ClusterReplication(
                 catalog, logs, brokers, ownership, client, bookieMonitor, auditor, clock, settled, executor);

@@ -7,7 +7,6 @@ import io.keptlog.domain.ClusterView.BookieView.BookieSignals.Status;
 import io.keptlog.domain.ClusterView.BookieView.JournalSync;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.PeriodicTask;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -45,6 +44,13 @@ import tools.jackson.databind.node.MissingNode;
  * bookie that is slow to answer holds up no other; the size of replies is limited. Thread-safe.
  */
 final class BookieMonitor implements AutoCloseable {
+    /** How often the metrics of the bookies are read. */
+    private static final int BOOKIES_WATCHED_EVERY_MILLIS = 5_000;
+    /** Largest reply with a bookie's metrics; a hundred kilobytes are usual. */
+    private static final int BOOKIE_METRICS_MAX_BYTES = 4 << 20;
+    /** Under-replicated ledgers are counted up to this number. */
+    private static final int UNDER_REPLICATED_COUNTED_MAX = 10_000;
+
     private static final Logger LOG = LoggerFactory.getLogger(BookieMonitor.class);
     private static final Duration ANSWER = Duration.ofSeconds(2);
     private static final int LIST_MILLIS = 5_000;
@@ -78,7 +84,7 @@ final class BookieMonitor implements AutoCloseable {
     private final HttpClient http =
             HttpClient.newBuilder().connectTimeout(ANSWER).build();
     private final PeriodicTask task =
-            new PeriodicTask("bookie-monitor", Duration.ofMillis(Limits.BOOKIES_WATCHED_EVERY_MILLIS), this::askAll);
+            new PeriodicTask("bookie-monitor", Duration.ofMillis(BOOKIES_WATCHED_EVERY_MILLIS), this::askAll);
     private final Semaphore asking = new Semaphore(AT_ONCE);
     private final Map<String, BookieSignals> signals = new ConcurrentHashMap<>();
     private final Map<String, Configuration> configurations = new ConcurrentHashMap<>();
@@ -119,7 +125,7 @@ final class BookieMonitor implements AutoCloseable {
         var all = live.stream()
                 .map(bookie -> CompletableFuture.runAsync(() -> ask(bookie), executor))
                 .toArray(CompletableFuture[]::new);
-        underReplicated = client.bookies().underReplicated(Limits.UNDER_REPLICATED_COUNTED_MAX);
+        underReplicated = client.bookies().underReplicated(UNDER_REPLICATED_COUNTED_MAX);
         try {
             // Each request has its own deadline; this one limits the wait for a turn.
             Deadline.in(ANSWER.plusSeconds(1).multipliedBy(2L + live.size() / AT_ONCE))
@@ -166,8 +172,8 @@ final class BookieMonitor implements AutoCloseable {
         var request = HttpRequest.newBuilder(URI.create("http://" + address.get() + path))
                 .timeout(ANSWER)
                 .build();
-        CompletableFuture<HttpResponse<String>> sent = http.sendAsync(
-                request, BodyHandlers.limiting(BodyHandlers.ofString(), Limits.BOOKIE_METRICS_MAX_BYTES));
+        CompletableFuture<HttpResponse<String>> sent =
+                http.sendAsync(request, BodyHandlers.limiting(BodyHandlers.ofString(), BOOKIE_METRICS_MAX_BYTES));
         try {
             HttpResponse<String> reply = Deadline.in(ANSWER).get(sent);
             return reply.statusCode() == 200 ? Optional.of(reply.body()) : Optional.empty();

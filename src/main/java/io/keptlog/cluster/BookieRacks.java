@@ -4,7 +4,6 @@ package io.keptlog.cluster;
 import io.keptlog.cluster.ClusterSettings.RackPolicy;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.netty.util.HashedWheelTimer;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -172,11 +171,11 @@ final class BookieRacks {
                 members.remove(bookie);
             }
             byte[] bytes = JSON.writeValueAsBytes(tree);
-            if (bytes.length > Limits.METADATA_VALUE_MAX_BYTES) {
+            if (bytes.length > ClusterMetadata.METADATA_VALUE_MAX_BYTES) {
                 throw new KeptlogException(
                         ErrorCode.INVALID_FORMAT,
                         "The racks of all bookies would need " + bytes.length + " bytes; at most "
-                                + Limits.METADATA_VALUE_MAX_BYTES + " are allowed.",
+                                + ClusterMetadata.METADATA_VALUE_MAX_BYTES + " are allowed.",
                         RACK);
             }
             return bytes;

@@ -3,7 +3,6 @@ package io.keptlog.cluster;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.CatalogState.Tombstone;
 import io.keptlog.domain.catalog.StreamEntry;
@@ -163,8 +162,8 @@ final class CatalogValues {
         byte[] encodeLimited(int id) {
             // A deleted partition needs 2 % more space than an existing one. A full stream must still be able to
             // shrink.
-            int maxBytes =
-                    Limits.METADATA_VALUE_MAX_BYTES + (removals.isEmpty() ? 0 : Limits.METADATA_VALUE_MAX_BYTES / 25);
+            int maxBytes = ClusterMetadata.METADATA_VALUE_MAX_BYTES
+                    + (removals.isEmpty() ? 0 : ClusterMetadata.METADATA_VALUE_MAX_BYTES / 25);
             String name = stream == null ? "The deleted stream " + id : "The stream '" + stream.name() + "'";
             return limited(encode(), name + " with its topics and partitions", maxBytes);
         }
@@ -210,7 +209,7 @@ final class CatalogValues {
     }
 
     static byte[] limited(byte[] bytes, String what) {
-        return limited(bytes, what, Limits.METADATA_VALUE_MAX_BYTES);
+        return limited(bytes, what, ClusterMetadata.METADATA_VALUE_MAX_BYTES);
     }
 
     /**

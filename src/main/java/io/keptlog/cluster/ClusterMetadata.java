@@ -41,6 +41,9 @@ import org.slf4j.LoggerFactory;
  * SYNC_FAILED, because the write may have been made.
  */
 final class ClusterMetadata implements AutoCloseable {
+    /** Largest value in the metadata store: ZooKeeper's jute.maxbuffer less the space around the value. */
+    static final int METADATA_VALUE_MAX_BYTES = 1_000_000;
+
     private static final Logger LOG = LoggerFactory.getLogger(ClusterMetadata.class);
     static final String ROOT = "/keptlog";
     private static final int WAIT_MILLIS = 8_000;

@@ -22,7 +22,6 @@ import io.keptlog.domain.DepthReport.RepairReport;
 import io.keptlog.domain.DepthReport.StreamDepth;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
@@ -275,7 +274,11 @@ final class ClusterReplication implements Replication {
     public DepthReport depth(PartitionRef partition, EntryPlace from, int entriesMax) {
         ForwardingLog log = log(partition);
         return repair.check(
-                log.ledgers(), log.spec().incarnation(), from, entriesMax, Deadline.inMillis(Limits.DEPTH_MAX_MILLIS));
+                log.ledgers(),
+                log.spec().incarnation(),
+                from,
+                entriesMax,
+                Deadline.inMillis(ReplicaAuditor.DEPTH_MAX_MILLIS));
     }
 
     @Override
@@ -287,7 +290,7 @@ final class ClusterReplication implements Replication {
                 from,
                 entriesMax,
                 bookie -> true,
-                Deadline.inMillis(Limits.DEPTH_MAX_MILLIS));
+                Deadline.inMillis(ReplicaAuditor.DEPTH_MAX_MILLIS));
     }
 
     @Override
@@ -295,7 +298,7 @@ final class ClusterReplication implements Replication {
         List<StrandedStream> streams = catalog.state().streams().values().stream()
                 .map(s -> new StrandedStream(s.id(), s.name(), catalog.policy(s.options())))
                 .toList();
-        return new DecommissionCheck(client).check(bookie, streams, Deadline.inMillis(Limits.DEPTH_MAX_MILLIS));
+        return new DecommissionCheck(client).check(bookie, streams, Deadline.inMillis(ReplicaAuditor.DEPTH_MAX_MILLIS));
     }
 
     /**

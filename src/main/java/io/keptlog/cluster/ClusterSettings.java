@@ -5,7 +5,6 @@ import io.grpc.ChannelCredentials;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.InsecureServerCredentials;
 import io.grpc.ServerCredentials;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.QuorumPolicy;
 import java.time.Duration;
 import javax.net.ssl.SSLContext;
@@ -38,14 +37,17 @@ public record ClusterSettings(
         long pendingBytesMax,
         long auditBytesPerSecond,
         RackPolicy racks) {
+    private static final long DEPTH_AUDIT_MIN_BYTES = 64L << 10;
+    private static final long DEPTH_AUDIT_MAX_BYTES = 1L << 30;
+
     public ClusterSettings {
         if (sessionTimeout.toMillis() < 2_000 || sessionTimeout.toMillis() > 60_000) {
             throw new IllegalArgumentException(
                     "session-timeout must be from 2s to 60s, but is " + sessionTimeout.toMillis() + "ms");
         }
-        if (auditBytesPerSecond < Limits.DEPTH_AUDIT_MIN_BYTES || auditBytesPerSecond > Limits.DEPTH_AUDIT_MAX_BYTES) {
-            throw new IllegalArgumentException("audit-rate must be from " + Limits.DEPTH_AUDIT_MIN_BYTES + " to "
-                    + Limits.DEPTH_AUDIT_MAX_BYTES + " bytes, but is " + auditBytesPerSecond);
+        if (auditBytesPerSecond < DEPTH_AUDIT_MIN_BYTES || auditBytesPerSecond > DEPTH_AUDIT_MAX_BYTES) {
+            throw new IllegalArgumentException("audit-rate must be from " + DEPTH_AUDIT_MIN_BYTES + " to "
+                    + DEPTH_AUDIT_MAX_BYTES + " bytes, but is " + auditBytesPerSecond);
         }
     }
 

@@ -5,7 +5,6 @@ import io.keptlog.cluster.StoredFrame.Place;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.SyncTarget;
@@ -58,6 +57,9 @@ import org.jspecify.annotations.Nullable;
  * the end of the last confirmed frame again. A crash of this process leaves what the ack quorum has, and the next opening finds it.
  */
 final class LedgerAppender implements AddEntryCallback {
+    /** How long to wait for outstanding answers after a failed add; BookKeeper's own timeouts are shorter. */
+    private static final int LEDGER_DRAIN_MAX_MILLIS = 20_000;
+
     /** With fewer frames in flight, no batch waits for others. */
     static final int BUSY_FRAMES = 2;
 
@@ -545,7 +547,7 @@ final class LedgerAppender implements AddEntryCallback {
             fenceIfUnusable();
             if (state == State.DRAINING
                     && System.nanoTime() - drainingSinceNanos
-                            > TimeUnit.MILLISECONDS.toNanos(Limits.LEDGER_DRAIN_MAX_MILLIS)) {
+                            > TimeUnit.MILLISECONDS.toNanos(LEDGER_DRAIN_MAX_MILLIS)) {
                 // The library has lost an answer. The next opening finds out what is stored.
                 fence();
             }

@@ -8,7 +8,6 @@ import io.keptlog.domain.DepthReport.CopyState;
 import io.keptlog.domain.DepthReport.DepthCounts;
 import io.keptlog.domain.DepthReport.DepthRange;
 import io.keptlog.domain.DepthReport.EntryPlace;
-import io.keptlog.domain.Limits;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -23,6 +22,11 @@ import org.jspecify.annotations.Nullable;
  * copies only while one of its bookies is away, any other ledger when it has new entries, when bookies come or go, and after a while. One thread.
  */
 final class LedgerAudit {
+    /** Missing copies are checked again after this time; it doubles with each check ... */
+    static final int DEPTH_AGAIN_MIN_MILLIS = 5_000;
+    /** ... up to this. */
+    static final int DEPTH_AGAIN_MAX_MILLIS = 60_000;
+
     private final LongSupplier nanoClock;
 
     /** The entries before this one have all their copies. */
@@ -169,13 +173,13 @@ final class LedgerAudit {
             waitMillis = 0;
             // Each check of an open ledger also reads entries that are too young to count, so it must not run every
             // second.
-            checkAgainIn(ledger.open() ? Limits.DEPTH_AGAIN_MIN_MILLIS : Limits.DEPTH_AGAIN_MAX_MILLIS);
+            checkAgainIn(ledger.open() ? DEPTH_AGAIN_MIN_MILLIS : DEPTH_AGAIN_MAX_MILLIS);
             return;
         }
         if (missing.stream().anyMatch(r -> r.lacking().values().stream().anyMatch(s -> s != CopyState.UNREACHABLE))) {
             completeMessages = -1;
         }
-        waitMillis = Math.clamp(waitMillis * 2, Limits.DEPTH_AGAIN_MIN_MILLIS, Limits.DEPTH_AGAIN_MAX_MILLIS);
+        waitMillis = Math.clamp(waitMillis * 2, DEPTH_AGAIN_MIN_MILLIS, DEPTH_AGAIN_MAX_MILLIS);
         checkAgainIn(waitMillis);
     }
 

@@ -41,6 +41,9 @@ import org.slf4j.LoggerFactory;
  * over; nothing was stored then.
  */
 final class LedgerLog extends OwnedLog {
+    /** A partition starts a new ledger after this time, so that the loss of a bookie affects less data. */
+    private static final long LEDGER_AGE_MAX_MILLIS = 4L * 3600 * 1000;
+
     private static final Logger LOG = LoggerFactory.getLogger(LedgerLog.class);
 
     private final LedgerClient client;
@@ -402,7 +405,7 @@ final class LedgerLog extends OwnedLog {
                 return "full";
             }
             if (bytes.get() > 0
-                    && System.nanoTime() - startedNanos > TimeUnit.MILLISECONDS.toNanos(Limits.LEDGER_AGE_MAX_MILLIS)) {
+                    && System.nanoTime() - startedNanos > TimeUnit.MILLISECONDS.toNanos(LEDGER_AGE_MAX_MILLIS)) {
                 return "old";
             }
             if (!client.policy(current, deadline).equals(policy)) {

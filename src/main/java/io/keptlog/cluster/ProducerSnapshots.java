@@ -34,6 +34,11 @@ import org.slf4j.LoggerFactory;
  * compare-and-set. A crash in between leaves the older one, and a small ledger that nothing refers to. Thread-safe.
  */
 final class ProducerSnapshots {
+    /** Appended frames after which the state is saved again. Small frames are read one by one: about two seconds of reading. */
+    private static final long PRODUCER_SNAPSHOT_EVERY_FRAMES = 50_000;
+    /** The same for ledgers, because opening one takes as long as reading thousands of frames. A partition that changes its owner often has many small ones. */
+    static final int PRODUCER_SNAPSHOT_EVERY_LEDGERS = 16;
+
     private static final Logger LOG = LoggerFactory.getLogger(ProducerSnapshots.class);
     private static final int WAIT_MILLIS = 10_000;
     /** A ZooKeeper server that was cut off answers from memory for up to 10 s, and may not know a new ledger yet. */
@@ -170,7 +175,7 @@ final class ProducerSnapshots {
     void replay(StoredFrame frame, ProducerStates states) {
         states.applied(frame.header());
         passed(frame);
-        if (ledgersSinceSnapshot.get() >= Limits.PRODUCER_SNAPSHOT_EVERY_LEDGERS) {
+        if (ledgersSinceSnapshot.get() >= PRODUCER_SNAPSHOT_EVERY_LEDGERS) {
             // Also after a failure: the next frame must not wait for another attempt.
             ledgersSinceSnapshot.set(0);
             storeIfPossible(() -> store(new Snapshot(frame.endOffset(), states.list())));
@@ -184,17 +189,17 @@ final class ProducerSnapshots {
 
     /** Takes a new snapshot when enough was appended since the last one. A failure is not reported, because the next call tries again. */
     void snapshotWhenDue(LedgerAppender appender) {
-        snapshotAfter(appender, Limits.PRODUCER_SNAPSHOT_EVERY_BYTES, Limits.PRODUCER_SNAPSHOT_EVERY_FRAMES);
+        snapshotAfter(appender, Limits.PRODUCER_SNAPSHOT_EVERY_BYTES, PRODUCER_SNAPSHOT_EVERY_FRAMES);
     }
 
     /** As {@link #snapshotWhenDue}, but earlier, so that the next owner has little to read. */
     void snapshotBeforeHandover(LedgerAppender appender) {
-        snapshotAfter(appender, Limits.PRODUCER_SNAPSHOT_EVERY_BYTES / 10, Limits.PRODUCER_SNAPSHOT_EVERY_FRAMES / 10);
+        snapshotAfter(appender, Limits.PRODUCER_SNAPSHOT_EVERY_BYTES / 10, PRODUCER_SNAPSHOT_EVERY_FRAMES / 10);
     }
 
     private synchronized void snapshotAfter(LedgerAppender appender, long bytes, long frames) {
         if (snapshotEnd >= 0
-                && (ledgersSinceSnapshot.get() >= Limits.PRODUCER_SNAPSHOT_EVERY_LEDGERS
+                && (ledgersSinceSnapshot.get() >= PRODUCER_SNAPSHOT_EVERY_LEDGERS
                         || appender.confirmedBytes() - bytesAtSnapshot >= bytes
                         || appender.confirmedFrames() - framesAtSnapshot >= frames)) {
             storeIfPossible(() -> snapshot(appender));

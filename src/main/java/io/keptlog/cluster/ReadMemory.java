@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster;
 
-import io.keptlog.domain.Limits;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
@@ -11,6 +10,9 @@ import java.util.concurrent.atomic.AtomicInteger;
  * @param recent see {@link LedgerReader}
  */
 record ReadMemory(FrameMemory recent, SharedBytes arriving, SharedBytes unread) {
+    /** The newest frames that a partition keeps in memory for readers at its end; less if many partitions share the memory. */
+    private static final long RECENT_FRAMES_MAX_BYTES = 4L << 20;
+
     private static final int HEAP_PART = 16;
 
     static ReadMemory of(long bytesForEach) {
@@ -41,7 +43,7 @@ record ReadMemory(FrameMemory recent, SharedBytes arriving, SharedBytes unread) 
         }
 
         long bytesForEach() {
-            return Math.min(Limits.RECENT_FRAMES_MAX_BYTES, totalBytes / Math.max(1, partitions.get()));
+            return Math.min(RECENT_FRAMES_MAX_BYTES, totalBytes / Math.max(1, partitions.get()));
         }
     }
 }

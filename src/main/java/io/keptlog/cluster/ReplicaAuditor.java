@@ -13,7 +13,6 @@ import io.keptlog.domain.DepthReport.KeptDepth;
 import io.keptlog.domain.DepthReport.RepairReport;
 import io.keptlog.domain.DepthReport.StreamDepth;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.Offsets;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
@@ -52,6 +51,13 @@ import org.slf4j.LoggerFactory;
  * crash, the next owner starts with a new check. What fails is tried again later.
  */
 final class ReplicaAuditor implements AutoCloseable {
+    /** Approximate time after which a check or repair of copies returns and says where to continue. */
+    static final long DEPTH_MAX_MILLIS = 20_000;
+    /** Entries that the background audit checks in one step. */
+    private static final int DEPTH_AUDIT_STEP_ENTRIES = 200;
+    /** How long the background audit stays with one partition before it continues with the next one. */
+    private static final int DEPTH_AUDIT_TURN_MILLIS = 2_000;
+
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaAuditor.class);
     private static final long ROUND_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final int LOOKUP_MILLIS = 5_000;
@@ -148,7 +154,7 @@ final class ReplicaAuditor implements AutoCloseable {
             return;
         }
         try {
-            audit(partition, Deadline.inMillis(Limits.DEPTH_AUDIT_TURN_MILLIS));
+            audit(partition, Deadline.inMillis(DEPTH_AUDIT_TURN_MILLIS));
         } catch (KeptlogException e) {
             LOG.debug(
                     "the copies of partition {} could not be checked: {}",
@@ -204,7 +210,7 @@ final class ReplicaAuditor implements AutoCloseable {
         long incarnation = partition.spec().incarnation();
         Function<EntryPlace, DepthReport> step = restore && !ledger.open()
                 ? from -> restore(audit, lookUp, incarnation, from)
-                : from -> repair.check(ledgers, incarnation, from, Limits.DEPTH_AUDIT_STEP_ENTRIES, stepDeadline());
+                : from -> repair.check(ledgers, incarnation, from, DEPTH_AUDIT_STEP_ENTRIES, stepDeadline());
         LedgerAudit known = audit.ledgers.computeIfAbsent(ledgerId, i -> new LedgerAudit(System::nanoTime));
         boolean complete = known.check(ledger, step, turn);
         if (complete && known.missing().isEmpty()) {
@@ -221,14 +227,14 @@ final class ReplicaAuditor implements AutoCloseable {
     private DepthReport restore(
             PartitionAudit audit, Supplier<List<LedgerReplication>> ledgers, long incarnation, EntryPlace from) {
         RepairReport report =
-                repair.repair(ledgers, incarnation, from, Limits.DEPTH_AUDIT_STEP_ENTRIES, away::gone, stepDeadline());
+                repair.repair(ledgers, incarnation, from, DEPTH_AUDIT_STEP_ENTRIES, away::gone, stepDeadline());
         audit.written += report.written() + report.replicated();
         audit.failures.addAll(report.failures());
         return report.after();
     }
 
     private static Deadline stepDeadline() {
-        return Deadline.inMillis(Limits.DEPTH_MAX_MILLIS);
+        return Deadline.inMillis(DEPTH_MAX_MILLIS);
     }
 
     /** Whether a repair could help after the ledger is closed. */
@@ -244,7 +250,9 @@ final class ReplicaAuditor implements AutoCloseable {
             return;
         }
         audit.endLedgerWaitMillis = Math.clamp(
-                audit.endLedgerWaitMillis * 2, Limits.DEPTH_AGAIN_MIN_MILLIS, 10L * Limits.DEPTH_AGAIN_MAX_MILLIS);
+                audit.endLedgerWaitMillis * 2,
+                LedgerAudit.DEPTH_AGAIN_MIN_MILLIS,
+                10L * LedgerAudit.DEPTH_AGAIN_MAX_MILLIS);
         audit.endLedgerNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(audit.endLedgerWaitMillis);
         log.endLedger();
     }

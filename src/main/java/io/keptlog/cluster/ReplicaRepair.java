@@ -10,7 +10,6 @@ import io.keptlog.domain.DepthReport.DepthRange;
 import io.keptlog.domain.DepthReport.EntryPlace;
 import io.keptlog.domain.DepthReport.RepairReport;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.storage.frame.FrameHeader;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -428,7 +427,8 @@ final class ReplicaRepair {
             if (silence == null) {
                 return true;
             }
-            long next = Math.min(Limits.DEPTH_AGAIN_MAX_MILLIS, 2 * TimeUnit.NANOSECONDS.toMillis(silence.nanos()));
+            long next =
+                    Math.min(LedgerAudit.DEPTH_AGAIN_MAX_MILLIS, 2 * TimeUnit.NANOSECONDS.toMillis(silence.nanos()));
             return System.nanoTime() - silence.untilNanos() >= 0 && silent.replace(bookie, silence, Silence.of(next));
         }
 
@@ -468,7 +468,7 @@ final class ReplicaRepair {
                             default -> CopyState.UNREACHABLE;
                         };
                 if (state == CopyState.UNREACHABLE) {
-                    silent.putIfAbsent(bookie, Silence.of(Limits.DEPTH_AGAIN_MIN_MILLIS));
+                    silent.putIfAbsent(bookie, Silence.of(LedgerAudit.DEPTH_AGAIN_MIN_MILLIS));
                 } else {
                     silent.remove(bookie);
                 }

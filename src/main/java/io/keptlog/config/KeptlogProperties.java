@@ -55,6 +55,14 @@ public record KeptlogProperties(
         @DefaultValue Live live,
         @DefaultValue Scrubbing scrub,
         @DefaultValue Cluster cluster) {
+    /** Default for the whole server: half of its connections, so that producers find a free one. */
+    static final int LIVE_READERS_DEFAULT = 4_096;
+    /** Default for one user, so that others find a place as well. */
+    static final int LIVE_READERS_PER_USER_DEFAULT = 3_072;
+    /** Connections of a server; fewer if the heap is small. */
+    static final int CONNECTIONS_MAX = 8_192;
+    /** Heap that an open connection takes, including 48 KiB of Tomcat's socket buffers. */
+    static final int CONNECTION_BYTES = 56 << 10;
 
     /**
      * Event streams and long polls.
@@ -258,17 +266,17 @@ public record KeptlogProperties(
 
         /** All connections together take at most two fifths of the heap. */
         int connections() {
-            return Math.clamp(heapBytes * 2 / 5 / Limits.CONNECTION_BYTES, CONNECTIONS_MIN, Limits.CONNECTIONS_MAX);
+            return Math.clamp(heapBytes * 2 / 5 / CONNECTION_BYTES, CONNECTIONS_MIN, CONNECTIONS_MAX);
         }
 
         /** At most three quarters of the connections, so that writers can always connect. */
         int liveReaders() {
-            return Math.min(Limits.LIVE_READERS_DEFAULT, connections() * 3 / 4);
+            return Math.min(LIVE_READERS_DEFAULT, connections() * 3 / 4);
         }
 
         /** One user can never take all of them. */
         int liveReadersPerUser() {
-            return Math.min(Limits.LIVE_READERS_PER_USER_DEFAULT, liveReaders() * 9 / 10);
+            return Math.min(LIVE_READERS_PER_USER_DEFAULT, liveReaders() * 9 / 10);
         }
 
         /** For the arrays of one size that are kept for later requests. */

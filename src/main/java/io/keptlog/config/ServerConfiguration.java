@@ -14,7 +14,6 @@ import io.keptlog.domain.DiskProbeResult;
 import io.keptlog.domain.DiskProbeResult.SyncLatency;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.PeriodicTask;
 import io.keptlog.domain.ServiceObserver;
 import io.keptlog.domain.StatsHistory;
@@ -117,6 +116,11 @@ import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
     ReadyNote.class
 })
 public class ServerConfiguration {
+    /** How long a start waits for the first probe. On a slow disk it ends later. */
+    private static final int DISK_PROBE_START_MILLIS = 200;
+    /** How often the gauges for data at risk are updated with new and deleted topics. */
+    private static final int AT_RISK_GAUGES_EVERY_SECONDS = 5;
+
     private static final double NANOS_PER_SECOND = 1e9;
 
     /** The HTTP edge and its users: all that a server without logs needs, as in the tests of the edge. */
@@ -291,7 +295,7 @@ public class ServerConfiguration {
     /** The probe runs while the rest of the server starts, so this usually does not wait. */
     @Bean
     SmartInitializingSingleton firstDiskProbe(DiskProbeCache disk) {
-        return () -> disk.awaitFirst(Duration.ofMillis(Limits.DISK_PROBE_START_MILLIS));
+        return () -> disk.awaitFirst(Duration.ofMillis(DISK_PROBE_START_MILLIS));
     }
 
     /** The stores depend on it by name: it must record what recovery logs. */
@@ -371,7 +375,7 @@ public class ServerConfiguration {
 
     /** Refreshes gauges every few seconds, so that a scrape never waits for the store or for other machines. */
     static PeriodicTask refreshing(String name, Runnable refresh) {
-        var task = new PeriodicTask(name, Duration.ofSeconds(Limits.AT_RISK_GAUGES_EVERY_SECONDS), refresh);
+        var task = new PeriodicTask(name, Duration.ofSeconds(AT_RISK_GAUGES_EVERY_SECONDS), refresh);
         task.start(Duration.ZERO);
         return task;
     }

@@ -7,7 +7,6 @@ import ch.qos.logback.classic.spi.ThrowableProxyUtil;
 import ch.qos.logback.core.AppenderBase;
 import com.sun.management.HotSpotDiagnosticMXBean;
 import io.keptlog.access.RootUser;
-import io.keptlog.domain.Limits;
 import io.keptlog.service.RecoveryService;
 import io.keptlog.service.SnapshotService.Content;
 import io.keptlog.service.SnapshotService.Part;
@@ -43,6 +42,13 @@ import org.springframework.core.env.PropertySource;
  * without their content, and processes without their arguments.
  */
 final class SnapshotParts {
+    /** Log lines kept for diagnostic snapshots ... */
+    private static final int LOG_LINES_KEPT_MAX = 2_000;
+    /** ... and characters of each: at most 8 MB of heap, usually far less. */
+    private static final int LOG_LINE_KEPT_CHARS = 4_000;
+    /** Files that a diagnostic snapshot lists: about 10 MB of text. */
+    private static final int SNAPSHOT_FILES_MAX = 100_000;
+
     /** Prefixes of the settings that are shown; other environment variables are left out. */
     private static final List<String> SHOWN =
             List.of("keptlog.", "server.", "spring.", "management.", "logging.", "springdoc.", "keptlog_", "server_");
@@ -116,7 +122,7 @@ final class SnapshotParts {
             int lines = 0;
             for (Iterator<Path> all = files.iterator(); all.hasNext(); lines++) {
                 Path file = all.next();
-                if (lines == Limits.SNAPSHOT_FILES_MAX) {
+                if (lines == SNAPSHOT_FILES_MAX) {
                     out.append("... and more\n");
                     return;
                 }
@@ -207,8 +213,8 @@ final class SnapshotParts {
                 line += "\n" + ThrowableProxyUtil.asString(event.getThrowableProxy());
             }
             synchronized (lines) {
-                lines.addLast(line.substring(0, Math.min(line.length(), Limits.LOG_LINE_KEPT_CHARS)));
-                if (lines.size() > Limits.LOG_LINES_KEPT_MAX) {
+                lines.addLast(line.substring(0, Math.min(line.length(), LOG_LINE_KEPT_CHARS)));
+                if (lines.size() > LOG_LINES_KEPT_MAX) {
                     lines.removeFirst();
                 }
             }

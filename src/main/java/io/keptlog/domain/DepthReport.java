@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
  * @param next where to continue; null when all entries that are old enough were checked
  */
 public record DepthReport(long entries, List<DepthRange> ranges, @Nullable EntryPlace next) {
+    /** Ranges with missing copies that are remembered for each partition; further ones are only counted. */
+    public static final int DEPTH_KEPT_RANGES_MAX = 100;
+
     public List<DepthRange> notFull() {
         return ranges.stream().filter(r -> r.depth() != DepthRange.Depth.FULL).toList();
     }
@@ -170,11 +173,11 @@ public record DepthReport(long entries, List<DepthRange> ranges, @Nullable Entry
             LOST
         }
 
-        /** The {@link Limits#DEPTH_KEPT_RANGES_MAX} ranges with the fewest copies, oldest first. */
+        /** The {@link #DEPTH_KEPT_RANGES_MAX} ranges with the fewest copies, oldest first. */
         public static List<DepthRange> worst(List<DepthRange> ranges) {
             return ranges.stream()
                     .sorted(Comparator.comparingInt(DepthRange::present).thenComparingInt(DepthRange::unreachable))
-                    .limit(Limits.DEPTH_KEPT_RANGES_MAX)
+                    .limit(DEPTH_KEPT_RANGES_MAX)
                     .sorted(Comparator.comparingLong(DepthRange::ledgerId).thenComparingLong(DepthRange::firstEntry))
                     .toList();
         }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http;
 
-import io.keptlog.domain.Limits;
 import jakarta.servlet.http.WebConnection;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -24,6 +23,9 @@ import org.jspecify.annotations.Nullable;
  * Tomcat's threads report that the client has gone. Any thread may close the connection, more than once.
  */
 public final class LiveConnection implements InternalHttpUpgradeHandler {
+    /** Written to the socket at once, so that a reader that takes only a few bytes now and then is noticed. */
+    private static final int LIVE_WRITE_BYTES = 16 << 10;
+
     private static final int DISCARD_BYTES = 256;
 
     private final CountDownLatch taken = new CountDownLatch(1);
@@ -139,8 +141,8 @@ public final class LiveConnection implements InternalHttpUpgradeHandler {
 
         @Override
         public void write(byte[] bytes, int offset, int length) throws IOException {
-            for (int done = 0; done < length; done += Limits.LIVE_WRITE_BYTES) {
-                inTime().write(true, bytes, offset + done, Math.min(Limits.LIVE_WRITE_BYTES, length - done));
+            for (int done = 0; done < length; done += LIVE_WRITE_BYTES) {
+                inTime().write(true, bytes, offset + done, Math.min(LIVE_WRITE_BYTES, length - done));
             }
         }
 

@@ -32,9 +32,12 @@ import org.springframework.stereotype.Component;
  */
 @Component
 public class LiveStreamHandler {
+    /** How often a busy stream checks that its credentials are still valid; an idle one does so with each heartbeat. */
+    private static final int LIVE_RECHECK_MILLIS = 1_000;
+
     private static final Logger LOG = LoggerFactory.getLogger(LiveStreamHandler.class);
     private static final long TAKEN_WITHIN_MILLIS = 10_000;
-    private static final long RECHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(Limits.LIVE_RECHECK_MILLIS);
+    private static final long RECHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(LIVE_RECHECK_MILLIS);
 
     private final LiveReaders readers;
     private final PollWriter writer;

@@ -42,6 +42,23 @@ import org.springframework.web.HttpMediaTypeNotAcceptableException;
  */
 @Component
 class PollHandler {
+    /** A JSON poll ends with the message that reaches this many stored bytes. */
+    private static final long POLL_MAX_BYTES = 16L << 20;
+
+    private static final int RAW_POLL_COUNT_MAX = 10_000;
+    /** How long a poll can wait for messages: most proxies close a silent request after a minute. */
+    private static final int POLL_WAIT_MAX_SECONDS = 60;
+    /** Iggy's limits and defaults for {@code messages/deferred}. Its clients expect exactly these. */
+    private static final int DEFERRED_POLL_MIN_BYTES = 344;
+
+    private static final int DEFERRED_POLL_DEFAULT_BYTES = 1 << 20;
+    private static final long DEFERRED_POLL_DEFAULT_WAIT_MICROS = 1_000_000;
+    private static final long DEFERRED_POLL_MAX_WAIT_MICROS = 600_000_000;
+    private static final long DEFERRED_POLL_DEFAULT_TIMEOUT_MICROS = 11_000_000;
+    private static final long DEFERRED_POLL_MAX_TIMEOUT_MICROS = 630_000_000;
+    /** How much longer than its wait a client must be ready to wait for the reply. */
+    private static final long DEFERRED_POLL_MARGIN_MICROS = 1_000_000;
+
     private static final String LAST_EVENT_ID = "Last-Event-ID";
     private static final long DEFAULT_COUNT = 10;
     private static final List<MediaType> OFFERED =
@@ -84,7 +101,7 @@ class PollHandler {
             return;
         }
         boolean raw = form.equals(MediaType.APPLICATION_OCTET_STREAM);
-        PollRequest wanted = pollRequest(request, at, raw ? Limits.RAW_POLL_COUNT_MAX : Limits.POLL_COUNT_MAX);
+        PollRequest wanted = pollRequest(request, at, raw ? RAW_POLL_COUNT_MAX : Limits.POLL_COUNT_MAX);
         Duration wait = maxWait(request.getParameter("wait"));
         try (Polled polled = await(wanted, wait, at, request)) {
             response.setStatus(HttpServletResponse.SC_OK);
@@ -180,7 +197,7 @@ class PollHandler {
                 new PollStart(
                         kind(request.getParameter("kind")), WireValues.u64(request.getParameter("value"), "value", 0)),
                 (int) Math.min(count, countMax),
-                Limits.POLL_MAX_BYTES,
+                POLL_MAX_BYTES,
                 WireValues.flag(request.getParameter("auto_commit"), "auto_commit"),
                 visibility(request.getParameter("visibility")),
                 epoch(request.getParameter("epoch"), "epoch"),
@@ -198,35 +215,32 @@ class PollHandler {
                     "'min_count' must be from 1 to 'count', which is " + count + "; got " + minCount + ".",
                     "min_count");
         }
-        long maxBytes =
-                WireValues.u32(request.getParameter("max_bytes"), "max_bytes", Limits.DEFERRED_POLL_DEFAULT_BYTES);
-        if (maxBytes < Limits.DEFERRED_POLL_MIN_BYTES) {
+        long maxBytes = WireValues.u32(request.getParameter("max_bytes"), "max_bytes", DEFERRED_POLL_DEFAULT_BYTES);
+        if (maxBytes < DEFERRED_POLL_MIN_BYTES) {
             throw new KeptlogException(
                     ErrorCode.INVALID_SIZE_BYTES,
-                    "'max_bytes' must be at least " + Limits.DEFERRED_POLL_MIN_BYTES + "; got " + maxBytes + ".",
+                    "'max_bytes' must be at least " + DEFERRED_POLL_MIN_BYTES + "; got " + maxBytes + ".",
                     "max_bytes");
         }
-        return poll.waitingFor(
-                (int) Math.min(minCount, Limits.POLL_COUNT_MAX), Math.min(maxBytes, Limits.POLL_MAX_BYTES));
+        return poll.waitingFor((int) Math.min(minCount, Limits.POLL_COUNT_MAX), Math.min(maxBytes, POLL_MAX_BYTES));
     }
 
     /** Waits longer than the server's own maximum are shortened to it. */
     private static Duration deferredWait(HttpServletRequest request) {
-        long wait = micros(request, "wait_us", Limits.DEFERRED_POLL_DEFAULT_WAIT_MICROS, 0);
-        long timeout = micros(request, "request_timeout_us", Limits.DEFERRED_POLL_DEFAULT_TIMEOUT_MICROS, 1);
-        if (wait > 0 && timeout < wait + Limits.DEFERRED_POLL_MARGIN_MICROS) {
+        long wait = micros(request, "wait_us", DEFERRED_POLL_DEFAULT_WAIT_MICROS, 0);
+        long timeout = micros(request, "request_timeout_us", DEFERRED_POLL_DEFAULT_TIMEOUT_MICROS, 1);
+        if (wait > 0 && timeout < wait + DEFERRED_POLL_MARGIN_MICROS) {
             throw new KeptlogException(
                     ErrorCode.INVALID_COMMAND,
                     "'request_timeout_us' must be at least 1000000 more than 'wait_us'; got " + timeout + " and " + wait
                             + ".",
                     "request_timeout_us");
         }
-        return Duration.of(Math.min(wait, TimeUnit.SECONDS.toMicros(Limits.POLL_WAIT_MAX_SECONDS)), ChronoUnit.MICROS);
+        return Duration.of(Math.min(wait, TimeUnit.SECONDS.toMicros(POLL_WAIT_MAX_SECONDS)), ChronoUnit.MICROS);
     }
 
     private static long micros(HttpServletRequest request, String name, long absent, long min) {
-        long max =
-                name.equals("wait_us") ? Limits.DEFERRED_POLL_MAX_WAIT_MICROS : Limits.DEFERRED_POLL_MAX_TIMEOUT_MICROS;
+        long max = name.equals("wait_us") ? DEFERRED_POLL_MAX_WAIT_MICROS : DEFERRED_POLL_MAX_TIMEOUT_MICROS;
         long micros = WireValues.u64(request.getParameter(name), name, absent);
         if (micros < min || micros > max) {
             throw new KeptlogException(
@@ -275,11 +289,11 @@ class PollHandler {
             return Duration.ZERO;
         }
         long micros = Quantities.micros(text).orElse(-1L);
-        if (micros < 0 || micros > TimeUnit.SECONDS.toMicros(Limits.POLL_WAIT_MAX_SECONDS)) {
+        if (micros < 0 || micros > TimeUnit.SECONDS.toMicros(POLL_WAIT_MAX_SECONDS)) {
             throw new KeptlogException(
                     ErrorCode.INVALID_FORMAT,
                     "'wait' must be a number of microseconds or a time such as 500ms or 5s, at most "
-                            + Limits.POLL_WAIT_MAX_SECONDS + "s.",
+                            + POLL_WAIT_MAX_SECONDS + "s.",
                     "wait");
         }
         return Duration.of(micros, ChronoUnit.MICROS);

@@ -17,7 +17,6 @@ import io.keptlog.domain.DepthReport.RepairReport;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.service.ClusterService;
@@ -49,6 +48,9 @@ import org.springframework.web.bind.annotation.RestController;
 @Tag(name = "Cluster")
 @RestController
 class ReplicationController {
+    /** Entries that one request can check; the default is a tenth of it. */
+    private static final int DEPTH_ENTRIES_MAX = 10_000;
+
     private static final String PERSISTENCE = "/admin/v2/namespaces/{tenant}/{namespace}/persistence";
     private static final String REPLICATION =
             "/streams/{stream_id}/topics/{topic_id}/partitions/{partition_id}/replication";
@@ -147,7 +149,7 @@ class ReplicationController {
     }
 
     private static int depthEntries(String text) {
-        return Math.clamp(WireValues.u32(text, "depth_entries"), 1, Limits.DEPTH_ENTRIES_MAX);
+        return Math.clamp(WireValues.u32(text, "depth_entries"), 1, DEPTH_ENTRIES_MAX);
     }
 
     /** {@code ledger:entry}, the form of {@code next} in a reply. */

@@ -2,7 +2,6 @@
 package io.keptlog.metrics;
 
 import io.keptlog.domain.Durability.AtRisk;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionRef;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.MultiGauge;
@@ -18,10 +17,13 @@ import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
 
 /**
- * Gauges of the data that a power failure would destroy right now, for the first {@link Limits#AT_RISK_GAUGES_MAX} topics and partitions. The
+ * Gauges of the data that a power failure would destroy right now, for the first {@link #AT_RISK_GAUGES_MAX} topics and partitions. The
  * values are read when the metrics are scraped. Only one thread may call {@link #show}.
  */
 public final class AtRiskGauges {
+    /** Topics, and partitions, with gauges of their own for data at risk: six series each. The server's total includes all. */
+    static final int AT_RISK_GAUGES_MAX = 1_000;
+
     private static final double MILLIS_PER_SECOND = 1000;
     private static final Comparator<Source> ORDER = Comparator.comparingInt(
                     (Source s) -> s.ref().streamId())
@@ -62,7 +64,7 @@ public final class AtRiskGauges {
         private static List<Row<?>> rows(Map<Tags, List<Supplier<AtRisk>>> sources, ToDoubleFunction<AtRisk> value) {
             List<Row<?>> rows = new ArrayList<>();
             sources.entrySet().stream()
-                    .limit(Limits.AT_RISK_GAUGES_MAX)
+                    .limit(AT_RISK_GAUGES_MAX)
                     .forEach(one ->
                             rows.add(Row.of(one.getKey(), one.getValue(), all -> value.applyAsDouble(sum(all)))));
             return rows;

@@ -5,7 +5,6 @@ import io.keptlog.domain.ClusterView.BookieView;
 import io.keptlog.domain.ClusterView.BrokerStatus;
 import io.keptlog.domain.DepthReport.DepthCounts;
 import io.keptlog.domain.DepthReport.StreamDepth;
-import io.keptlog.domain.Limits;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.MultiGauge;
@@ -69,7 +68,7 @@ public final class ClusterMeters {
                 .register(rows.toList(), true);
     }
 
-    /** Sets the gauges of the {@link Limits#AT_RISK_GAUGES_MAX} streams in the worst state, for the partitions that this broker owns. */
+    /** Sets the gauges of the {@link AtRiskGauges#AT_RISK_GAUGES_MAX} streams in the worst state, for the partitions that this broker owns. */
     public void showStreams(Collection<StreamDepth> streams) {
         List<StreamDepth> shown = streams.stream()
                 .sorted(Comparator.comparing(
@@ -79,7 +78,7 @@ public final class ClusterMeters {
                                         .thenComparingLong(DepthCounts::belowWriteQuorum)
                                         .reversed())
                         .thenComparingInt(StreamDepth::streamId))
-                .limit(Limits.AT_RISK_GAUGES_MAX)
+                .limit(AtRiskGauges.AT_RISK_GAUGES_MAX)
                 .toList();
         stream(shown, "below.write.quorum", "Messages with fewer than Qw copies", DepthCounts::belowWriteQuorum);
         stream(shown, "at.ack.quorum", "Messages with Qa copies if this is fewer than Qw", DepthCounts::atAckQuorum);
@@ -118,7 +117,7 @@ public final class ClusterMeters {
                 "Writable bookies that a new ledger of the stream lacks",
                 byStream.entrySet().stream()
                         .sorted(Map.Entry.comparingByValue(Comparator.reverseOrder()))
-                        .limit(Limits.AT_RISK_GAUGES_MAX)
+                        .limit(AtRiskGauges.AT_RISK_GAUGES_MAX)
                         .map(e -> Row.of(tag(e.getKey()), e.getValue())));
     }
 
@@ -133,7 +132,7 @@ public final class ClusterMeters {
     public void showBookies(Collection<BookieView> bookies) {
         List<BookieView> shown = bookies.stream()
                 .sorted(Comparator.comparing(BookieView::id))
-                .limit(Limits.AT_RISK_GAUGES_MAX)
+                .limit(AtRiskGauges.AT_RISK_GAUGES_MAX)
                 .toList();
         underReplicated = shown.isEmpty()
                 ? Double.NaN
@@ -175,7 +174,7 @@ public final class ClusterMeters {
                 "1 if the acknowledgements of the stream usually wait for this bookie",
                 shown.stream()
                         .flatMap(b -> b.decidesFor().stream().map(id -> tag(b).and(tag(id))))
-                        .limit(Limits.AT_RISK_GAUGES_MAX)
+                        .limit(AtRiskGauges.AT_RISK_GAUGES_MAX)
                         .map(tags -> Row.of(tags, 1)));
         bookie(shown, "bookie_SERVER_STATUS", AS_THE_BOOKIE, ClusterMeters::status);
         bookie(shown, "bookie_journal_JOURNAL_FORCE_WRITE_QUEUE_SIZE", AS_THE_BOOKIE, queue);

@@ -5,7 +5,6 @@ import com.google.common.collect.Lists;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionContext;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogChange;
@@ -42,6 +41,10 @@ import org.jspecify.annotations.Nullable;
  * NOT_FOUND.
  */
 public final class CatalogService {
+    private static final int PARTITIONS_PER_REQUEST_MAX = 1000;
+    /** Limits the size of a topic's catalog record and of its reply. */
+    private static final int PARTITIONS_PER_TOPIC_MAX = 10_000;
+
     /** Also on a single node, which refuses them. */
     public static final Set<String> STREAM_OPTION_KEYS = Set.of(
             StreamOptions.ENSEMBLE_SIZE,
@@ -205,11 +208,11 @@ public final class CatalogService {
             TopicEntry current = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
             requireResizable(current);
             int total = current.partitions().size() + (int) count;
-            if (total > Limits.PARTITIONS_PER_TOPIC_MAX) {
+            if (total > PARTITIONS_PER_TOPIC_MAX) {
                 throw new KeptlogException(
                         ErrorCode.TOO_MANY_PARTITIONS,
-                        "A topic can have at most " + Limits.PARTITIONS_PER_TOPIC_MAX + " partitions; this would make "
-                                + total + ".",
+                        "A topic can have at most " + PARTITIONS_PER_TOPIC_MAX + " partitions; this would make " + total
+                                + ".",
                         "partitions_count");
             }
             TopicOption.checkPreallocation(current.options(), total);
@@ -249,11 +252,11 @@ public final class CatalogService {
     }
 
     private static void requirePartitionsCount(long count, int min) {
-        if (count < min || count > Limits.PARTITIONS_PER_REQUEST_MAX) {
+        if (count < min || count > PARTITIONS_PER_REQUEST_MAX) {
             throw new KeptlogException(
                     ErrorCode.TOO_MANY_PARTITIONS,
-                    "'partitions_count' must be from " + min + " to " + Limits.PARTITIONS_PER_REQUEST_MAX + "; got "
-                            + count + ".",
+                    "'partitions_count' must be from " + min + " to " + PARTITIONS_PER_REQUEST_MAX + "; got " + count
+                            + ".",
                     "partitions_count");
         }
     }

@@ -6,7 +6,6 @@ import com.github.benmanes.caffeine.cache.Caffeine;
 import com.github.benmanes.caffeine.cache.Ticker;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
@@ -14,9 +13,12 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * The clients of the last five minutes. Over HTTP a client is a user at an address. Thread-safe; limited to
- * {@link Limits#CLIENTS_REMEMBERED_MAX}; lost when the process ends.
+ * {@link #CLIENTS_REMEMBERED_MAX}; lost when the process ends.
  */
 public final class ClientRegistry {
+    /** Clients that are remembered; the least recent ones are forgotten first. */
+    private static final int CLIENTS_REMEMBERED_MAX = 10_000;
+
     private static final Duration REMEMBERED = Duration.ofMinutes(5);
 
     private final Cache<Origin, Client> clients;
@@ -25,7 +27,7 @@ public final class ClientRegistry {
     /** @param ticker the clock that decides when a client is forgotten */
     public ClientRegistry(Ticker ticker) {
         clients = Caffeine.newBuilder()
-                .maximumSize(Limits.CLIENTS_REMEMBERED_MAX)
+                .maximumSize(CLIENTS_REMEMBERED_MAX)
                 .expireAfterAccess(REMEMBERED)
                 .ticker(ticker)
                 .executor(Runnable::run)

@@ -5,7 +5,6 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.DiskProbeResult;
 import io.keptlog.domain.DiskProbeResult.DiskWarning;
 import io.keptlog.domain.DiskProbeResult.Verdict;
-import io.keptlog.domain.Limits;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Optional;
@@ -22,8 +21,13 @@ import org.slf4j.LoggerFactory;
  * Thread-safe.
  */
 public final class DiskProbeCache {
+    /** How long a request for the result waits for the first probe. */
+    private static final int DISK_PROBE_WAIT_MILLIS = 2_000;
+    /** Time between two probes: every user who may read servers can request one. */
+    private static final int DISK_PROBE_EVERY_SECONDS = 60;
+
     private static final Logger LOG = LoggerFactory.getLogger(DiskProbeCache.class);
-    private static final Duration EVERY = Duration.ofSeconds(Limits.DISK_PROBE_EVERY_SECONDS);
+    private static final Duration EVERY = Duration.ofSeconds(DISK_PROBE_EVERY_SECONDS);
 
     private final @Nullable Supplier<DiskProbeResult> probe;
     private final InstantSource clock;
@@ -70,7 +74,7 @@ public final class DiskProbeCache {
 
     /** A result that is at most a minute old, or the previous one while another caller probes the disk. */
     public Optional<DiskProbeResult> fresh() {
-        awaitFirst(Duration.ofMillis(Limits.DISK_PROBE_WAIT_MILLIS));
+        awaitFirst(Duration.ofMillis(DISK_PROBE_WAIT_MILLIS));
         DiskProbeResult seen = last;
         if (probe != null
                 && seen != null

@@ -5,7 +5,6 @@ import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
@@ -21,6 +20,9 @@ import java.util.List;
  * and that of its offsets.
  */
 public final class GroupService {
+    /** Every user who may read a topic can create groups, and each group takes space in the catalog. */
+    static final int GROUPS_PER_TOPIC_MAX = 1_000;
+
     private final Catalog catalog;
     private final OffsetStore offsets;
     private final InstantSource clock;
@@ -59,11 +61,10 @@ public final class GroupService {
                         "A consumer group named '" + name + "' already exists in this topic.",
                         "name");
             }
-            if (entry.groups().size() >= Limits.GROUPS_PER_TOPIC_MAX) {
+            if (entry.groups().size() >= GROUPS_PER_TOPIC_MAX) {
                 throw new KeptlogException(
                         ErrorCode.BAD_REQUEST,
-                        "A topic can have at most " + Limits.GROUPS_PER_TOPIC_MAX
-                                + " consumer groups; delete one first.");
+                        "A topic can have at most " + GROUPS_PER_TOPIC_MAX + " consumer groups; delete one first.");
             }
             var group = new GroupEntry(entry.nextGroupId(), Micros.now(clock), name);
             return new CatalogChange.GroupCreated(entry.streamId(), entry.id(), group);

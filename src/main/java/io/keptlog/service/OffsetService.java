@@ -6,7 +6,6 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionContext;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.TopicEntry;
@@ -30,6 +29,9 @@ import org.jspecify.annotations.Nullable;
  * change may have been stored; after any other error nothing changed.
  */
 public final class OffsetService {
+    /** Offsets in one list of a topic's consumers: a reply of about 1 MB. */
+    private static final int CONSUMERS_LISTED_MAX = 10_000;
+
     private static final Comparator<OffsetStore.ConsumerOffset> BY_KIND_AND_ID =
             Comparator.<OffsetStore.ConsumerOffset, ConsumerKey.Kind>comparing(
                             c -> c.consumer().kind())
@@ -164,7 +166,7 @@ public final class OffsetService {
     /**
      * The progress of a topic's consumers.
      *
-     * @param more whether the list is incomplete: there are more than {@link Limits#CONSUMERS_LISTED_MAX}, or the time was over
+     * @param more whether the list is incomplete: there are more than {@link #CONSUMERS_LISTED_MAX}, or the time was over
      */
     public record Positions(List<Position> positions, boolean more) {}
 
@@ -175,7 +177,7 @@ public final class OffsetService {
         boolean more = false;
         TopicEntry entry = CatalogLookup.topic(catalog.state(), stream, topic, Missing.PLAIN);
         for (PartitionSpec spec : entry.specs()) {
-            more = deadline.passed() || positions.size() > Limits.CONSUMERS_LISTED_MAX;
+            more = deadline.passed() || positions.size() > CONSUMERS_LISTED_MAX;
             if (more) {
                 break;
             }
@@ -192,8 +194,8 @@ public final class OffsetService {
                     .forEach(positions::add);
         }
         return new Positions(
-                positions.stream().limit(Limits.CONSUMERS_LISTED_MAX).toList(),
-                more || positions.size() > Limits.CONSUMERS_LISTED_MAX);
+                positions.stream().limit(CONSUMERS_LISTED_MAX).toList(),
+                more || positions.size() > CONSUMERS_LISTED_MAX);
     }
 
     /** The names of groups are in the catalog. */

@@ -4,7 +4,6 @@ package io.keptlog.service;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
@@ -31,6 +30,9 @@ import org.slf4j.LoggerFactory;
  * requests that create partitions run one after the other, so that a later incarnation never meets the opening of an earlier one.
  */
 public final class PartitionCreator {
+    /** How long a request that creates partitions waits for its turn, and how long the creation of its files may take. */
+    private static final int PARTITIONS_PREPARE_MAX_MILLIS = 30_000;
+
     private static final Logger LOG = LoggerFactory.getLogger(PartitionCreator.class);
 
     private final Catalog catalog;
@@ -41,7 +43,7 @@ public final class PartitionCreator {
     private final ReentrantLock creating = new ReentrantLock();
 
     public PartitionCreator(Catalog catalog, PartitionLogs logs, OpenLogs openLogs) {
-        this(catalog, logs, openLogs, Duration.ofMillis(Limits.PARTITIONS_PREPARE_MAX_MILLIS));
+        this(catalog, logs, openLogs, Duration.ofMillis(PARTITIONS_PREPARE_MAX_MILLIS));
     }
 
     /** @param timeout how long a request waits for its turn, and how long the creation of its files may take */

@@ -3,7 +3,6 @@ package io.keptlog.service;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.catalog.UserEntry.TokenEntry;
@@ -25,6 +24,10 @@ import org.jspecify.annotations.Nullable;
  * epoch.
  */
 public final class TokenService {
+    private static final int TOKEN_NAME_MIN_BYTES = 3;
+    private static final int TOKEN_NAME_MAX_BYTES = 30;
+    public static final int TOKENS_PER_USER_MAX = 100;
+
     public static final String PREFIX = "kpt_";
 
     private static final int SECRET_BYTES = 32;
@@ -64,11 +67,7 @@ public final class TokenService {
      */
     public Created create(int userId, String name, long expiryMicros, @Nullable String usedToken) {
         UserService.requireName(
-                name,
-                Limits.TOKEN_NAME_MIN_BYTES,
-                Limits.TOKEN_NAME_MAX_BYTES,
-                ErrorCode.INVALID_PERSONAL_ACCESS_TOKEN_NAME,
-                "name");
+                name, TOKEN_NAME_MIN_BYTES, TOKEN_NAME_MAX_BYTES, ErrorCode.INVALID_PERSONAL_ACCESS_TOKEN_NAME, "name");
         long now = Micros.now(clock);
         byte[] secret = new byte[SECRET_BYTES];
         random.nextBytes(secret);
@@ -89,7 +88,7 @@ public final class TokenService {
                                     + Instant.ofEpochMilli(latest / 1_000) + "; use 0 to let both expire together.",
                             "expiry");
                 }
-                return user.tokens().size() < Limits.TOKENS_PER_USER_MAX
+                return user.tokens().size() < TOKENS_PER_USER_MAX
                         ? new CatalogChange.TokenCreated(
                                 userId, new TokenEntry(name, digest, now, expiryMicros == 0 ? latest : expiryAt))
                         : new CatalogChange.TokenDeleted(
@@ -142,7 +141,7 @@ public final class TokenService {
                 .min(Comparator.comparingLong(TokenEntry::expiryAtMicros))
                 .orElseThrow(() -> new KeptlogException(
                         ErrorCode.PERSONAL_ACCESS_TOKENS_LIMIT_REACHED,
-                        "A user can have at most " + Limits.TOKENS_PER_USER_MAX
+                        "A user can have at most " + TOKENS_PER_USER_MAX
                                 + " personal access tokens; delete one first."));
     }
 

@@ -76,9 +76,9 @@ public enum TopicOption {
     MESSAGES_REQUIRED_TO_SAVE(
             OptionKind.UINT32,
             false,
-            "1 to " + Limits.MESSAGES_REQUIRED_TO_SAVE_MAX,
+            "1 to " + TopicOption.MESSAGES_REQUIRED_TO_SAVE_MAX,
             "Number of unsynced messages that triggers an fsync in the background; does not affect acknowledgements.",
-            text -> Quantities.number(text).flatMap(n -> within(n, 1, Limits.MESSAGES_REQUIRED_TO_SAVE_MAX)),
+            text -> Quantities.number(text).flatMap(n -> within(n, 1, TopicOption.MESSAGES_REQUIRED_TO_SAVE_MAX)),
             o -> Integer.toString(o.messagesRequiredToSave())),
     SIZE_OF_MESSAGES_REQUIRED_TO_SAVE(
             OptionKind.UINT64,
@@ -87,7 +87,7 @@ public enum TopicOption {
             "Number of unsynced bytes that triggers an fsync in the background; does not affect acknowledgements.",
             text -> Quantities.bytes(text)
                     .map(n -> n == 0 ? Limits.SIZE_REQUIRED_TO_SAVE_DEFAULT_BYTES : n)
-                    .flatMap(n -> within(n, 1, Limits.SIZE_REQUIRED_TO_SAVE_MAX_BYTES)),
+                    .flatMap(n -> within(n, 1, TopicOption.SIZE_REQUIRED_TO_SAVE_MAX_BYTES)),
             o -> Long.toString(o.sizeRequiredToSaveBytes())),
     PREALLOCATE_SEGMENTS(
             OptionKind.BOOL,
@@ -113,6 +113,18 @@ public enum TopicOption {
                     + " write_quorum sets in a cluster.",
             text -> Optional.of("1"),
             o -> "1");
+
+    private static final int OPTION_KEY_MAX_BYTES = 255;
+    /** All keys and values of one request. */
+    private static final int OPTIONS_BLOCK_MAX_BYTES = 100_000;
+
+    private static final long SEGMENT_SIZE_MIN_BYTES = 1L << 20;
+    private static final int SEGMENT_SIZE_MULTIPLE_BYTES = 512;
+    /** The space that one topic may preallocate: segment_size × partitions. */
+    private static final long PREALLOCATED_TOPIC_MAX_BYTES = 64L << 30;
+
+    private static final int MESSAGES_REQUIRED_TO_SAVE_MAX = 16_777_216;
+    private static final long SIZE_REQUIRED_TO_SAVE_MAX_BYTES = 1L << 30;
 
     private final String key = name().toLowerCase(Locale.ROOT);
     private final OptionKind kind;
@@ -172,7 +184,7 @@ public enum TopicOption {
     /** Limits the preallocated space of one topic; also called when partitions are added later. */
     static void checkPreallocation(TopicOptions options, int partitionsCount) {
         if (options.preallocateSegments()
-                && options.segmentSizeBytes() * partitionsCount > Limits.PREALLOCATED_TOPIC_MAX_BYTES) {
+                && options.segmentSizeBytes() * partitionsCount > PREALLOCATED_TOPIC_MAX_BYTES) {
             throw invalid(PREALLOCATE_SEGMENTS, "true");
         }
     }
@@ -306,15 +318,15 @@ public enum TopicOption {
             for (Map.Entry<String, String> option : options.entrySet()) {
                 bytes += utf8Length(option.getKey()) + (long) utf8Length(option.getValue());
             }
-            if (bytes > Limits.OPTIONS_BLOCK_MAX_BYTES) {
+            if (bytes > OPTIONS_BLOCK_MAX_BYTES) {
                 throw new KeptlogException(
                         ErrorCode.OPTIONS_BLOCK_TOO_LARGE,
-                        "The options must have at most " + Limits.OPTIONS_BLOCK_MAX_BYTES + " bytes in total; got "
-                                + bytes + ".",
+                        "The options must have at most " + OPTIONS_BLOCK_MAX_BYTES + " bytes in total; got " + bytes
+                                + ".",
                         "options");
             }
             for (String key : options.keySet()) {
-                if (key.isEmpty() || utf8Length(key) > Limits.OPTION_KEY_MAX_BYTES) {
+                if (key.isEmpty() || utf8Length(key) > OPTION_KEY_MAX_BYTES) {
                     throw unsupported(key, "");
                 }
             }
@@ -364,7 +376,7 @@ public enum TopicOption {
 
         /** Shortens a long text so that an error message stays readable. */
         static String shown(String text) {
-            return utf8Length(text) <= Limits.OPTION_KEY_MAX_BYTES
+            return utf8Length(text) <= OPTION_KEY_MAX_BYTES
                     ? text
                     : text.substring(0, text.offsetByCodePoints(0, Limits.NAME_SHOWN_CHARS));
         }
@@ -390,9 +402,9 @@ public enum TopicOption {
         if (bytes == 0) {
             return Optional.of(Long.toString(Limits.SEGMENT_SIZE_DEFAULT_BYTES));
         }
-        return bytes % Limits.SEGMENT_SIZE_MULTIPLE_BYTES != 0
+        return bytes % SEGMENT_SIZE_MULTIPLE_BYTES != 0
                 ? Optional.empty()
-                : within(bytes, Limits.SEGMENT_SIZE_MIN_BYTES, Limits.SEGMENT_SIZE_MAX_BYTES);
+                : within(bytes, SEGMENT_SIZE_MIN_BYTES, Limits.SEGMENT_SIZE_MAX_BYTES);
     }
 
     private static Optional<String> within(long value, long min, long max) {

@@ -27,6 +27,11 @@ import org.jspecify.annotations.Nullable;
  * is SYNC_FAILED. The caller checks permissions. Thread-safe.
  */
 public final class UserService {
+    private static final int USERNAME_MIN_BYTES = 3;
+    private static final int PASSWORD_MIN_BYTES = 3;
+    /** Streams in the permissions of one user, and topics in each stream. */
+    static final int PERMISSIONS_PER_LEVEL_MAX = 1_000;
+
     private final Catalog catalog;
     private final PasswordHashing hashing;
     private final InstantSource clock;
@@ -292,14 +297,12 @@ public final class UserService {
     // Rules for names, passwords and permissions; lengths are in UTF-8 bytes
 
     public static void requireUsername(String username) {
-        requireName(
-                username, Limits.USERNAME_MIN_BYTES, Limits.USERNAME_MAX_BYTES, ErrorCode.INVALID_USERNAME, "username");
+        requireName(username, USERNAME_MIN_BYTES, Limits.USERNAME_MAX_BYTES, ErrorCode.INVALID_USERNAME, "username");
     }
 
     /** A password may contain any character. */
     private static void requirePassword(String password, String field) {
-        requireLength(
-                password, Limits.PASSWORD_MIN_BYTES, Limits.PASSWORD_MAX_BYTES, ErrorCode.INVALID_PASSWORD, field);
+        requireLength(password, PASSWORD_MIN_BYTES, Limits.PASSWORD_MAX_BYTES, ErrorCode.INVALID_PASSWORD, field);
     }
 
     /** The permissions as they are stored: without entries that grant nothing. */
@@ -320,10 +323,10 @@ public final class UserService {
     }
 
     private static void requireFew(Map<Integer, ?> named, String what, String field) {
-        if (named.size() > Limits.PERMISSIONS_PER_LEVEL_MAX) {
+        if (named.size() > PERMISSIONS_PER_LEVEL_MAX) {
             throw new KeptlogException(
                     ErrorCode.BAD_REQUEST,
-                    "Permissions can name at most " + Limits.PERMISSIONS_PER_LEVEL_MAX + " " + what + "; these name "
+                    "Permissions can name at most " + PERMISSIONS_PER_LEVEL_MAX + " " + what + "; these name "
                             + named.size() + ". Grant a wider permission instead.",
                     field);
         }

@@ -152,10 +152,10 @@ class PasswordCheckTest {
         users.createRoot("iggy", "secret");
         users.create("other", "secret", true, null);
         assertThat(answer("iggy", "secret", "192.0.2.1")).isEqualTo("iggy");
-        fail("iggy", "192.0.2.1", Limits.LOGIN_FAILURES_MAX);
+        fail("iggy", "192.0.2.1", LoginThrottle.LOGIN_FAILURES_MAX);
         assertThat(answer("iggy", "wrong", "192.0.2.1")).isEqualTo(ErrorCode.TOO_MANY_LOGIN_ATTEMPTS.code());
         assertThat(answer("iggy", "secret", "192.0.2.1")).isEqualTo("iggy");
-        for (int i = Limits.LOGIN_FAILURES_MAX; i < Limits.LOGIN_FAILURES_PER_ADDRESS_MAX; i++) {
+        for (int i = LoginThrottle.LOGIN_FAILURES_MAX; i < LoginThrottle.LOGIN_FAILURES_PER_ADDRESS_MAX; i++) {
             fail("nobody " + i, "192.0.2.1", 1);
         }
         assertThat(answer("other", "secret", "192.0.2.1")).isEqualTo(ErrorCode.TOO_MANY_LOGIN_ATTEMPTS.code());
@@ -167,7 +167,7 @@ class PasswordCheckTest {
         released.countDown();
         users.createRoot("iggy", "secret");
         assertThat(answer("iggy", "secret", "127.0.0.1")).isEqualTo("iggy");
-        fail("iggy", "192.0.2.1", Limits.LOGIN_FAILURES_MAX);
+        fail("iggy", "192.0.2.1", LoginThrottle.LOGIN_FAILURES_MAX);
         assertThat(answer("iggy", "secret", "192.0.2.1")).isEqualTo(ErrorCode.TOO_MANY_LOGIN_ATTEMPTS.code());
     }
 
@@ -175,7 +175,7 @@ class PasswordCheckTest {
     void hugeNamesAndPasswordsLeaveNothingInMemoryAndAreNeverHashed() {
         released.countDown();
         long before = usedHeap();
-        for (int i = 0; i < Limits.LOGIN_FAILURES_PER_ADDRESS_MAX / 2; i++) {
+        for (int i = 0; i < LoginThrottle.LOGIN_FAILURES_PER_ADDRESS_MAX / 2; i++) {
             String huge = i + "x".repeat(2 << 20);
             assertThat(answer(huge, "secret", "192.0.2.1")).isEqualTo(ErrorCode.INVALID_CREDENTIALS.code());
             assertThat(answer("iggy", huge, "192.0.2.1")).isEqualTo(ErrorCode.INVALID_CREDENTIALS.code());

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.service.Refusal;
 import io.keptlog.service.ServiceFixture;
@@ -150,7 +150,7 @@ class SessionsTest {
     @Test
     void aTokenEndsAfterItsHourToTheSecond() {
         String token = login();
-        now = now.plus(Duration.ofSeconds(Limits.SESSION_SECONDS - 1));
+        now = now.plus(Duration.ofSeconds(Sessions.SESSION_SECONDS - 1));
         assertThat(sessions.verify(token).userId()).isEqualTo(userId);
         now = now.plusSeconds(1);
         requireEnded(sessions, token);
@@ -183,10 +183,10 @@ class SessionsTest {
     void aLogoutForWhichThereIsNoRoomEndsAllSessionsOfThatUserAndOfNobodyElse() {
         String stranger = sessions.issue(Objects.requireNonNull(users.find(0))).token();
         String other = login();
-        for (int i = 0; i < Limits.REVOKED_SESSIONS_PER_USER_MAX; i++) {
+        for (int i = 0; i < CatalogState.REVOKED_SESSIONS_PER_USER_MAX; i++) {
             logOut(login());
         }
-        assertThat(catalog.state().revokedSessions()).hasSize(Limits.REVOKED_SESSIONS_PER_USER_MAX);
+        assertThat(catalog.state().revokedSessions()).hasSize(CatalogState.REVOKED_SESSIONS_PER_USER_MAX);
         assertThat(sessions.verify(other).userId()).isEqualTo(userId);
         String last = login();
         logOut(last);
@@ -200,8 +200,8 @@ class SessionsTest {
     @Test
     @Tag("long")
     void aListThatOthersHaveFilledKeepsNobodyFromLoggingOutRefreshingOrBeingCreated() {
-        long expiry = now.getEpochSecond() + Limits.SESSION_SECONDS;
-        for (int i = 0; i < Limits.REVOKED_SESSIONS_MAX; i++) {
+        long expiry = now.getEpochSecond() + Sessions.SESSION_SECONDS;
+        for (int i = 0; i < CatalogState.REVOKED_SESSIONS_MAX; i++) {
             String id = "999." + UUID.randomUUID();
             catalog.change(state -> new CatalogChange.SessionRevoked(id, expiry));
         }
@@ -212,7 +212,7 @@ class SessionsTest {
         String next = sessions.refresh(former).token();
         requireEnded(sessions, former);
         assertThat(sessions.verify(next).userId()).isEqualTo(userId);
-        assertThat(catalog.state().revokedSessions()).hasSize(Limits.REVOKED_SESSIONS_MAX);
+        assertThat(catalog.state().revokedSessions()).hasSize(CatalogState.REVOKED_SESSIONS_MAX);
         users.create("another", "word", true, null);
     }
 
@@ -228,7 +228,7 @@ class SessionsTest {
     @Test
     void aUserRefreshesSixtyTimesAMinuteAndLogsInAsOftenAsItLikes() {
         String token = login();
-        for (int i = 0; i < Limits.REFRESHES_PER_MINUTE_MAX; i++) {
+        for (int i = 0; i < Sessions.REFRESHES_PER_MINUTE_MAX; i++) {
             token = sessions.refresh(token).token();
         }
         String last = token;
@@ -310,7 +310,7 @@ class SessionsTest {
                 .id(UUID.randomUUID().toString())
                 .subject(Integer.toString(userId))
                 .issuedAt(now)
-                .expiresAt(now.plusSeconds(Limits.SESSION_SECONDS))
+                .expiresAt(now.plusSeconds(Sessions.SESSION_SECONDS))
                 .claim("gen", user().generation())
                 .build();
         String old = NimbusJwtEncoder.withSecretKey(SigningKey.load(directory).key())
@@ -343,7 +343,7 @@ class SessionsTest {
         String expired = login();
         Sessions later = restarted();
         requireEnded(later, loggedOut);
-        now = now.plusSeconds(Limits.SESSION_SECONDS);
+        now = now.plusSeconds(Sessions.SESSION_SECONDS);
         requireEnded(later, expired);
         assertThat(later.remembered()).isZero();
     }

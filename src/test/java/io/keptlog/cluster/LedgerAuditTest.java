@@ -11,7 +11,6 @@ import io.keptlog.domain.DepthReport.CopyState;
 import io.keptlog.domain.DepthReport.DepthCounts;
 import io.keptlog.domain.DepthReport.DepthRange;
 import io.keptlog.domain.DepthReport.EntryPlace;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.QuorumPolicy;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -102,7 +101,7 @@ class LedgerAuditTest {
         copies.liveBookies(ALL);
         assertThat(look(4, true)).isTrue();
         assertThat(copies.due(6, true)).as("not again at once").isFalse();
-        nanos += Duration.ofMillis(Limits.DEPTH_AGAIN_MIN_MILLIS).toNanos();
+        nanos += Duration.ofMillis(LedgerAudit.DEPTH_AGAIN_MIN_MILLIS).toNanos();
         assertThat(copies.due(4, true)).isFalse();
         assertThat(copies.due(6, true)).isTrue();
         assertThat(look(6, true)).isTrue();

@@ -16,7 +16,6 @@ import io.keptlog.domain.Durability.Evidence;
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.RecoveryReport;
@@ -326,7 +325,7 @@ class LedgerLogTest {
     void anOwnerReadsOnlyTheLastFewLedgersForTheStateOfTheProducers() {
         PartitionSpec spec = LedgerFixture.newSpec(Durability.PERSISTED);
         broker.storage.create(spec);
-        int owners = Limits.PRODUCER_SNAPSHOT_EVERY_LEDGERS + 2;
+        int owners = ProducerSnapshots.PRODUCER_SNAPSHOT_EVERY_LEDGERS + 2;
         for (int i = 0; i < owners; i++) {
             try (LedgerLog log = broker.reopen(spec, POLICY)) {
                 log.append(sent(i, 1), soon());

@@ -24,7 +24,7 @@ class HeapSharesTest {
     void bodiesConnectionsAndThePoolFitBesideTheServer(long mebibytes) {
         var shares = new HeapShares(mebibytes * MIB);
         long bodies = shares.bodyBytes(Limits.REQUEST_BODY_DEFAULT_BYTES);
-        long connections = (long) shares.connections() * Limits.CONNECTION_BYTES;
+        long connections = (long) shares.connections() * KeptlogProperties.CONNECTION_BYTES;
         long pooled = (long) SIZES_OF_ARRAYS * shares.pooledClassBytes();
         assertThat(bodies + connections + pooled + SERVER_BYTES).isLessThanOrEqualTo(mebibytes * MIB);
         assertThat(shares.liveReaders()).isLessThan(shares.connections());
@@ -34,9 +34,9 @@ class HeapSharesTest {
     @Test
     void aLargeHeapHasTheLimitsAndASmallOneOf512MebibytesHasTwoThousandReaders() {
         var large = new HeapShares(4096 * MIB);
-        assertThat(large.connections()).isEqualTo(Limits.CONNECTIONS_MAX);
-        assertThat(large.liveReaders()).isEqualTo(Limits.LIVE_READERS_DEFAULT);
-        assertThat(large.liveReadersPerUser()).isEqualTo(Limits.LIVE_READERS_PER_USER_DEFAULT);
+        assertThat(large.connections()).isEqualTo(KeptlogProperties.CONNECTIONS_MAX);
+        assertThat(large.liveReaders()).isEqualTo(KeptlogProperties.LIVE_READERS_DEFAULT);
+        assertThat(large.liveReadersPerUser()).isEqualTo(KeptlogProperties.LIVE_READERS_PER_USER_DEFAULT);
         assertThat(new HeapShares(495 * MIB).liveReadersPerUser()).isGreaterThan(2_100);
     }
 

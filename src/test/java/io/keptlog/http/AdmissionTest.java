@@ -4,7 +4,6 @@ package io.keptlog.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.keptlog.domain.Limits;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.RawSocket;
 import io.keptlog.system.harness.Reply;
@@ -147,7 +146,7 @@ class AdmissionTest {
 
     @Test
     void aBodyOfUnknownLengthWithoutALoginIsCountedWhileItIsRead() {
-        String piece = "x".repeat(Limits.ANONYMOUS_BODY_MAX_BYTES);
+        String piece = "x".repeat((8 << 10));
         RawSocket.exchange(
                         port,
                         RawSocket.head("POST", "/users/login", JSON, "Transfer-Encoding: chunked")

@@ -4,8 +4,8 @@ package io.keptlog.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.ErrorCode;
-import io.keptlog.domain.Limits;
 import io.keptlog.http.edge.ErrorWriter;
+import io.keptlog.service.TokenService;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import java.util.EnumMap;
@@ -122,7 +122,7 @@ class ErrorsOverHttpTest {
         });
         way(ErrorCode.PERSONAL_ACCESS_TOKENS_LIMIT_REACHED, null, () -> {
             Client collector = root.as(root.newUser("null"), "a word");
-            for (int i = 0; i < Limits.TOKENS_PER_USER_MAX; i++) {
+            for (int i = 0; i < TokenService.TOKENS_PER_USER_MAX; i++) {
                 collector.post(path, TOKEN, "token-" + i, 0).expect(200);
             }
             return collector.post(path, TOKEN, "one-more", 0);

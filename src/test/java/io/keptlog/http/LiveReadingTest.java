@@ -4,7 +4,7 @@ package io.keptlog.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.keptlog.domain.Limits;
+import io.keptlog.access.LoginThrottle;
 import io.keptlog.service.LiveReaders;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.EventStream;
@@ -97,7 +97,7 @@ class LiveReadingTest {
         String login = "Authorization: " + Client.basic(name, "a word");
         try (EventStream stream =
                 EventStream.open(port, topic + "/messages", login).expectOk()) {
-            for (int i = 0; i < Limits.LOGIN_FAILURES_MAX; i++) {
+            for (int i = 0; i < LoginThrottle.LOGIN_FAILURES_MAX; i++) {
                 root.as(name, "guess").get("/streams").expect(401);
             }
             root.as(name, "guess").get("/streams").expect(429);

@@ -3,7 +3,8 @@ package io.keptlog.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.keptlog.domain.Limits;
+import io.keptlog.access.LoginThrottle;
+import io.keptlog.access.Sessions;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import java.nio.charset.StandardCharsets;
@@ -142,7 +143,7 @@ class LoginControllerTest {
 
     private static void refusedForAWhile(Reply reply) {
         String retryAfter = reply.refused(429, 429, "too_many_login_attempts").header("Retry-After");
-        assertThat(Integer.parseInt(retryAfter)).isBetween(1, Limits.LOGIN_WINDOW_SECONDS);
+        assertThat(Integer.parseInt(retryAfter)).isBetween(1, LoginThrottle.LOGIN_WINDOW_SECONDS);
     }
 
     @Test
@@ -153,7 +154,7 @@ class LoginControllerTest {
             here.session(Client.USERNAME, Client.PASSWORD);
         }
         for (String name : List.of(Client.USERNAME, newcomer)) {
-            for (int i = 0; i < Limits.LOGIN_FAILURES_MAX; i++) {
+            for (int i = 0; i < LoginThrottle.LOGIN_FAILURES_MAX; i++) {
                 here.post("/users/login", LOGIN, name, "guess").refused(400, 42, "invalid_credentials");
             }
             refusedForAWhile(here.post("/users/login", LOGIN, name, "guess"));
@@ -169,7 +170,7 @@ class LoginControllerTest {
     void aNameThatNobodyCanHaveIsAnsweredLikeAWrongOne() {
         Client here = at("192.0.2.3");
         String name = "x".repeat(6_000);
-        for (int i = 0; i < Limits.LOGIN_FAILURES_PER_ADDRESS_MAX; i++) {
+        for (int i = 0; i < LoginThrottle.LOGIN_FAILURES_PER_ADDRESS_MAX; i++) {
             here.post("/users/login", LOGIN, name, "guess").refused(400);
         }
         refusedForAWhile(here.post("/users/login", LOGIN, name, "guess"));
@@ -184,7 +185,7 @@ class LoginControllerTest {
     @Test
     void refreshesBeyondSixtyAMinuteAreToldWhenToComeAgain() {
         String user = root.newUser("null");
-        for (int i = 0; i < Limits.REFRESHES_PER_MINUTE_MAX; i++) {
+        for (int i = 0; i < Sessions.REFRESHES_PER_MINUTE_MAX; i++) {
             refresh(root.session(user, "a word")).expect(200);
         }
         String session = root.session(user, "a word");

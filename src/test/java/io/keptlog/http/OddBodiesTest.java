@@ -125,10 +125,8 @@ class OddBodiesTest {
     @Test
     void aBodyWithoutMessagesMayHave128KibibytesAndNoMore() {
         String user = Client.json("{'username': '" + Client.USERNAME + "', 'password': 'a word'}");
-        root.post("/users", user + " ".repeat(Limits.PLAIN_BODY_MAX_BYTES - user.length()))
-                .refused(400, 46, "user_already_exists");
-        root.post("/users", user + " ".repeat(Limits.PLAIN_BODY_MAX_BYTES - user.length() + 1))
-                .refused(413, 413, "payload_too_large");
+        root.post("/users", user + " ".repeat((128 << 10) - user.length())).refused(400, 46, "user_already_exists");
+        root.post("/users", user + " ".repeat((128 << 10) - user.length() + 1)).refused(413, 413, "payload_too_large");
     }
 
     @ParameterizedTest

@@ -4,7 +4,6 @@ package io.keptlog.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.ErrorCode;
-import io.keptlog.domain.Limits;
 import io.keptlog.http.edge.ErrorWriter;
 import io.keptlog.system.harness.RawSocket;
 import io.keptlog.system.harness.Reply;
@@ -173,7 +172,7 @@ class RefusalsTest {
 
     @Test
     void aBodyThatIsTooLongIsRefusedWithAndWithoutALength() {
-        String body = "{\"a\":\"" + "x".repeat(Limits.PLAIN_BODY_MAX_BYTES) + "\"}";
+        String body = "{\"a\":\"" + "x".repeat((128 << 10)) + "\"}";
         post("/echo-body", body, JSON).refused(413);
         RawSocket.exchange(
                         port,

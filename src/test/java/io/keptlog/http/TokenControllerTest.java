@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.keptlog.config.KeptlogProperties;
-import io.keptlog.domain.Limits;
+import io.keptlog.service.TokenService;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import java.io.IOException;
@@ -110,7 +110,7 @@ class TokenControllerTest {
         for (String expiry : List.of("18446744073709551614", "9223372036854775808", "9223372036854775807")) {
             tryCreate(user, "far", expiry).refused(400, 56, "invalid_personal_access_token_expiry");
         }
-        for (int i = 1; i < Limits.TOKENS_PER_USER_MAX; i++) {
+        for (int i = 1; i < TokenService.TOKENS_PER_USER_MAX; i++) {
             create("number-" + i, "0");
         }
         tryCreate(user, "too-many", "0").refused(400, 52, "personal_access_tokens_limit_reached");

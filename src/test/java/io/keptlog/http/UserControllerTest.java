@@ -3,7 +3,7 @@ package io.keptlog.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.keptlog.domain.Limits;
+import io.keptlog.access.LoginThrottle;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import java.util.List;
@@ -216,7 +216,7 @@ class UserControllerTest {
     void guessingTheCurrentPasswordIsThrottledLikeALogin() {
         String name = root.newUser("null");
         Client session = session(name);
-        for (int i = 0; i < Limits.LOGIN_FAILURES_MAX; i++) {
+        for (int i = 0; i < LoginThrottle.LOGIN_FAILURES_MAX; i++) {
             session.put("/users/me/password", CHANGE_PASSWORD, "guess", "new word")
                     .refused(400, 42, "invalid_credentials");
         }

@@ -4,7 +4,6 @@ package io.keptlog.metrics;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.Durability.AtRisk;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.metrics.AtRiskGauges.Source;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -45,10 +44,10 @@ class AtRiskGaugesTest {
     @Test
     void theirNumberIsBounded() {
         List<Source> sources = new ArrayList<>();
-        for (int i = 0; i < Limits.AT_RISK_GAUGES_MAX + 50; i++) {
+        for (int i = 0; i < AtRiskGauges.AT_RISK_GAUGES_MAX + 50; i++) {
             sources.add(source(i, 0, AtRisk.NOTHING));
         }
         gauges.show(sources);
-        assertThat(registry.getMeters()).hasSize(6 * Limits.AT_RISK_GAUGES_MAX);
+        assertThat(registry.getMeters()).hasSize(6 * AtRiskGauges.AT_RISK_GAUGES_MAX);
     }
 }

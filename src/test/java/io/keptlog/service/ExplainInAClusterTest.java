@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.keptlog.domain.ClusterView.BookieView.JournalSync;
+import io.keptlog.domain.DepthReport;
 import io.keptlog.domain.DepthReport.DepthCounts;
 import io.keptlog.domain.DepthReport.DepthRange;
 import io.keptlog.domain.DepthReport.KeptDepth;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.service.ExplainService.Failure;
 import io.keptlog.service.ExplainService.Verdict;
@@ -149,7 +149,7 @@ class ExplainInAClusterTest {
         server.aTopic(1, Map.of());
         replication.ledgers.add(new QuorumPolicy(3, 3, 2));
         var ranges = new ArrayList<>(Collections.nCopies(
-                Limits.DEPTH_KEPT_RANGES_MAX, audited(2, 0).ranges().getFirst()));
+                DepthReport.DEPTH_KEPT_RANGES_MAX, audited(2, 0).ranges().getFirst()));
         ranges.addAll(audited(1, 0).ranges());
         replication.kept = new KeptDepth(false, DepthCounts.NONE, ranges, List.of(), 0, Instant.EPOCH);
         assertThat(verdicts()).containsEntry("loss_of_1_bookie", Verdict.LOST);

@@ -9,7 +9,6 @@ import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.service.GroupService.GroupView;
 import io.keptlog.service.ProduceService.Partitioning;
 import java.util.Map;
@@ -131,12 +130,12 @@ class OffsetAndGroupServicesTest {
     @Test
     void aTopicHasAtMostAThousandGroups() {
         server.aTopic(1, Map.of());
-        for (int i = 0; i < Limits.GROUPS_PER_TOPIC_MAX; i++) {
+        for (int i = 0; i < GroupService.GROUPS_PER_TOPIC_MAX; i++) {
             server.groups.create(id(0), id(0), "group-" + i);
         }
         Refusal.expect(ErrorCode.BAD_REQUEST, () -> server.groups.create(id(0), id(0), "one-more"));
         server.groups.delete(id(0), id(0), id(0));
         server.groups.create(id(0), id(0), "one-more");
-        assertThat(server.groups.list(id(0), id(0))).hasSize(Limits.GROUPS_PER_TOPIC_MAX);
+        assertThat(server.groups.list(id(0), id(0))).hasSize(GroupService.GROUPS_PER_TOPIC_MAX);
     }
 }

@@ -33,7 +33,6 @@ import io.keptlog.domain.DepthReport.KeptDepth;
 import io.keptlog.domain.Durability.Evidence;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.Slice;
@@ -95,7 +94,7 @@ public final class PeerClient implements AutoCloseable {
                 .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_MILLIS)
                 .keepAliveTime(KEEP_ALIVE_SECONDS, TimeUnit.SECONDS)
                 .keepAliveTimeout(KEEP_ALIVE_SECONDS, TimeUnit.SECONDS)
-                .maxInboundMessageSize(Limits.PEER_MESSAGE_MAX_BYTES)
+                .maxInboundMessageSize(PeerCodec.PEER_MESSAGE_MAX_BYTES)
                 .intercept(secret.asClient())
                 .build();
     }

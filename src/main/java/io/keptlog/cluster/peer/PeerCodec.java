@@ -40,6 +40,9 @@ import tools.jackson.databind.json.JsonMapper;
 
 /** Converts between the messages of peer.proto and the types of the product. */
 final class PeerCodec {
+    /** One message between brokers: a batch, or the reply to a poll including its last frame. */
+    static final int PEER_MESSAGE_MAX_BYTES = 32 << 20;
+
     private static final Metadata.Key<byte[]> REFUSAL =
             Metadata.Key.of("keptlog-refusal-bin", Metadata.BINARY_BYTE_MARSHALLER);
     /** Numbers may be unsigned and then do not fit into a long. */

@@ -13,7 +13,6 @@ import io.grpc.ServerMethodDefinition;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.Status;
 import io.grpc.netty.NettyServerBuilder;
-import io.keptlog.domain.Limits;
 import io.netty.channel.Channel;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
@@ -34,6 +33,9 @@ import org.jspecify.annotations.Nullable;
  * after a few seconds, and there can be only a few of them.
  */
 public final class PeerServer implements AutoCloseable {
+    /** Connections to the port for brokers that have not yet proven to come from a broker. */
+    static final int PEER_CONNECTIONS_UNPROVEN_MAX = 64;
+
     private static final int PROVE_SECONDS = 5;
     private static final int KEEP_ALIVE_SECONDS = 2;
     private static final int STOP_MILLIS = 2_000;
@@ -63,7 +65,7 @@ public final class PeerServer implements AutoCloseable {
                 .executor(executor)
                 .handshakeTimeout(PROVE_SECONDS, TimeUnit.SECONDS)
                 .permitKeepAliveTime(KEEP_ALIVE_SECONDS, TimeUnit.SECONDS)
-                .maxInboundMessageSize(Limits.PEER_MESSAGE_MAX_BYTES)
+                .maxInboundMessageSize(PeerCodec.PEER_MESSAGE_MAX_BYTES)
                 .intercept(new Guard(secret))
                 .fallbackHandlerRegistry(new HandlerRegistry() {
                     @Override
@@ -101,7 +103,7 @@ public final class PeerServer implements AutoCloseable {
             SocketAddress oldest = null;
             synchronized (unproven) {
                 unproven.put(from, connection);
-                if (unproven.size() > Limits.PEER_CONNECTIONS_UNPROVEN_MAX) {
+                if (unproven.size() > PEER_CONNECTIONS_UNPROVEN_MAX) {
                     oldest = unproven.firstEntry().getKey();
                 }
             }

@@ -21,6 +21,11 @@ import org.jspecify.annotations.Nullable;
  * that does not fit, which means that the change was decided on another state.
  */
 public final class CatalogState {
+    /** Logged-out sessions of one user that the catalog remembers by id. */
+    public static final int REVOKED_SESSIONS_PER_USER_MAX = 2_000;
+    /** The same for all users; each takes about 25 bytes of a cluster's catalog. */
+    public static final int REVOKED_SESSIONS_MAX = 8_000;
+
     public static final CatalogState EMPTY =
             new CatalogState(0, new TreeMap<>(), 0, new TreeMap<>(), Set.of(), Map.of());
 
@@ -285,11 +290,11 @@ public final class CatalogState {
 
     /** Whether the list of revoked sessions has space for one more of this user. */
     public boolean hasRoomToRevoke(int userId) {
-        return revokedSessions.size() < Limits.REVOKED_SESSIONS_MAX
+        return revokedSessions.size() < REVOKED_SESSIONS_MAX
                 && revokedSessions.keySet().stream()
                                 .filter(id -> UserEntry.isSessionOf(userId, id))
                                 .count()
-                        < Limits.REVOKED_SESSIONS_PER_USER_MAX;
+                        < REVOKED_SESSIONS_PER_USER_MAX;
     }
 
     /** The same state without the revocations of tokens that have expired. */

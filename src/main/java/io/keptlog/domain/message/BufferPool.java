@@ -7,9 +7,12 @@ import io.keptlog.domain.Limits;
 /**
  * Reusable byte arrays for request bodies, batches and replies. Their sizes are powers of two from 16 KiB and the values halfway between them.
  * Arrays contain old bytes. The pool never waits: if it has no array of a size, it creates one; if it has enough, it drops the returned one. The
- * limits are {@link Limits#POOLED_BUFFERS_PER_CLASS} and {@link Limits#POOLED_CLASS_BYTES}; very large arrays are not pooled. Thread-safe.
+ * limits are {@link #POOLED_BUFFERS_PER_CLASS} and {@link Limits#POOLED_CLASS_BYTES}; very large arrays are not pooled. Thread-safe.
  */
 public final class BufferPool {
+    /** Arrays that the buffer pool keeps of each size (16 KiB to 4 MiB). */
+    static final int POOLED_BUFFERS_PER_CLASS = 256;
+
     private static final int SMALLEST_BITS = 14;
     private static final int CLASSES = 17;
 
@@ -24,7 +27,7 @@ public final class BufferPool {
     public BufferPool(int classBytes) {
         classes = new FreeList[CLASSES];
         for (int i = 0; i < CLASSES; i++) {
-            classes[i] = new FreeList<>(Math.clamp(classBytes / sizeOf(i), 1, Limits.POOLED_BUFFERS_PER_CLASS));
+            classes[i] = new FreeList<>(Math.clamp(classBytes / sizeOf(i), 1, POOLED_BUFFERS_PER_CLASS));
         }
     }
 

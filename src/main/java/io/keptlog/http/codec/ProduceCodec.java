@@ -27,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  * timeout is REQUEST_TIMEOUT.
  */
 public final class ProduceCodec {
+    /** Largest value that can be configured: the largest payload has 86 MB in base64, and a body is held in one array. */
+    private static final int REQUEST_BODY_MAX_BYTES = 256 << 20;
+
     private final int bodyMaxBytes;
     private final BufferPool pool;
     private final InstantSource clock;
@@ -37,7 +40,7 @@ public final class ProduceCodec {
      * @param clock for origin timestamps
      */
     public ProduceCodec(int bodyMaxBytes, BufferPool pool, InstantSource clock) {
-        if (bodyMaxBytes < 1 || bodyMaxBytes > Limits.REQUEST_BODY_MAX_BYTES) {
+        if (bodyMaxBytes < 1 || bodyMaxBytes > REQUEST_BODY_MAX_BYTES) {
             throw new IllegalArgumentException("body maximum " + bodyMaxBytes);
         }
         this.bodyMaxBytes = bodyMaxBytes;

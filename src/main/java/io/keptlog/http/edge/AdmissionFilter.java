@@ -5,7 +5,6 @@ import io.keptlog.access.AccessControl;
 import io.keptlog.access.Caller;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.http.edge.BoundedRequest.Bounds;
 import io.keptlog.http.edge.BoundedRequest.LineLength;
 import io.keptlog.http.edge.BoundedRequest.SizeAndSpeed;
@@ -134,7 +133,7 @@ final class AdmissionFilter extends HttpFilter {
         if (caller == null) {
             return Bounds.ANONYMOUS;
         }
-        return produce || settings.requestBodyBytes() <= Limits.PLAIN_BODY_MAX_BYTES
+        return produce || settings.requestBodyBytes() <= BoundedRequest.PLAIN_BODY_MAX_BYTES
                 ? Bounds.ofBody(settings.requestBodyBytes())
                 : Bounds.PLAIN;
     }

@@ -21,6 +21,17 @@ import org.jspecify.annotations.Nullable;
  * connector's timeout handles clients that stop sending altogether. Used by one thread.
  */
 final class BoundedRequest extends HttpServletRequestWrapper {
+    /** A body without messages; enough for the largest block of options. Parsed JSON takes ten times its length in memory. */
+    static final int PLAIN_BODY_MAX_BYTES = 128 << 10;
+    /** A body without authentication: several times the size of a name with a password or token. */
+    static final int ANONYMOUS_BODY_MAX_BYTES = 8 << 10;
+    /** The whole of such a body must arrive within this time. */
+    static final int ANONYMOUS_BODY_MAX_MILLIS = 10_000;
+    /** A body can arrive at any speed for this long ... */
+    static final int BODY_GRACE_MILLIS = 30_000;
+    /** ... and must then have arrived at this average rate, so that a slow client does not hold memory for long. */
+    private static final int BODY_MIN_BYTES_PER_SECOND = 4 << 10;
+
     private static final long NANOS_PER_MILLI = 1_000_000;
     private static final long MILLIS_PER_SECOND = 1_000;
 
@@ -39,27 +50,26 @@ final class BoundedRequest extends HttpServletRequestWrapper {
     }
 
     /**
-     * @param graceMillis after this time, the body must have arrived at {@link Limits#BODY_MIN_BYTES_PER_SECOND} or faster
+     * @param graceMillis after this time, the body must have arrived at {@link #BODY_MIN_BYTES_PER_SECOND} or faster
      * @param rule the error's reason when the body is longer than maxBytes
      */
     record Bounds(long maxBytes, long graceMillis, String rule) {
         /** The grace period is the deadline for the whole body, because a body of the maximum size is too slow after it. */
         static final Bounds ANONYMOUS = new Bounds(
-                Limits.ANONYMOUS_BODY_MAX_BYTES,
-                Limits.ANONYMOUS_BODY_MAX_MILLIS,
-                "Without valid credentials, a request body can have at most " + Limits.ANONYMOUS_BODY_MAX_BYTES
-                        + " bytes.");
+                ANONYMOUS_BODY_MAX_BYTES,
+                ANONYMOUS_BODY_MAX_MILLIS,
+                "Without valid credentials, a request body can have at most " + ANONYMOUS_BODY_MAX_BYTES + " bytes.");
 
         /** For bodies without messages. */
         static final Bounds PLAIN = new Bounds(
-                Limits.PLAIN_BODY_MAX_BYTES,
-                Limits.BODY_GRACE_MILLIS,
-                "A request body without messages can have at most " + Limits.PLAIN_BODY_MAX_BYTES + " bytes.");
+                PLAIN_BODY_MAX_BYTES,
+                BODY_GRACE_MILLIS,
+                "A request body without messages can have at most " + PLAIN_BODY_MAX_BYTES + " bytes.");
 
         static Bounds ofBody(long maxBytes) {
             return new Bounds(
                     maxBytes,
-                    Limits.BODY_GRACE_MILLIS,
+                    BODY_GRACE_MILLIS,
                     "The request body is too large: keptlog.max-request-body allows " + maxBytes + " bytes.");
         }
 
@@ -102,14 +112,13 @@ final class BoundedRequest extends HttpServletRequestWrapper {
             if (isTooSlow((nanoClock.getAsLong() - begunNanos) / NANOS_PER_MILLI)) {
                 throw new KeptlogException(
                         ErrorCode.REQUEST_TIMEOUT,
-                        "The request body arrived too slowly: it must arrive at " + Limits.BODY_MIN_BYTES_PER_SECOND
+                        "The request body arrived too slowly: it must arrive at " + BODY_MIN_BYTES_PER_SECOND
                                 + " bytes per second or more.");
             }
         }
 
         private boolean isTooSlow(long millis) {
-            return millis > bounds.graceMillis()
-                    && read < millis * Limits.BODY_MIN_BYTES_PER_SECOND / MILLIS_PER_SECOND;
+            return millis > bounds.graceMillis() && read < millis * BODY_MIN_BYTES_PER_SECOND / MILLIS_PER_SECOND;
         }
     }
 

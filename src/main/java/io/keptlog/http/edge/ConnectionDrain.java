@@ -2,7 +2,6 @@
 package io.keptlog.http.edge;
 
 import io.keptlog.domain.Deadline;
-import io.keptlog.domain.Limits;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.LockSupport;
@@ -13,6 +12,11 @@ import org.springframework.context.SmartLifecycle;
  * whether that was carried out. Here, new connections are refused first, and the others get {@code Connection: close} with their next response.
  */
 final class ConnectionDrain implements SmartLifecycle {
+    /** How long clients have to send one more request on each connection when the server stops, and to be told that it closes. */
+    private static final int CONNECTIONS_CLOSE_MAX_MILLIS = 1_000;
+    /** A connection that was quiet for so long is closed without a word. */
+    private static final int CONNECTION_IDLE_MILLIS = 300;
+
     private static final int CHECK_EVERY_NANOS = 5_000_000;
 
     private final List<HttpProtocol> protocols = new CopyOnWriteArrayList<>();
@@ -30,7 +34,7 @@ final class ConnectionDrain implements SmartLifecycle {
     @Override
     public void stop() {
         running = false;
-        var deadline = Deadline.inMillis(Limits.CONNECTIONS_CLOSE_MAX_MILLIS);
+        var deadline = Deadline.inMillis(CONNECTIONS_CLOSE_MAX_MILLIS);
         protocols.forEach(HttpProtocol::closeConnections);
         while (isInUse() && !deadline.passed()) {
             LockSupport.parkNanos(this, CHECK_EVERY_NANOS);
@@ -38,7 +42,7 @@ final class ConnectionDrain implements SmartLifecycle {
     }
 
     private boolean isInUse() {
-        long since = System.currentTimeMillis() - Limits.CONNECTION_IDLE_MILLIS;
+        long since = System.currentTimeMillis() - CONNECTION_IDLE_MILLIS;
         return protocols.stream().anyMatch(protocol -> protocol.isUsedSince(since));
     }
 

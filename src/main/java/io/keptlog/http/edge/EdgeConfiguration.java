@@ -5,7 +5,6 @@ import io.keptlog.access.AccessControl;
 import io.keptlog.access.Authenticator;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.http.edge.HttpProtocol.UnreadBody;
 import jakarta.servlet.FilterChain;
 import jakarta.servlet.ServletException;
@@ -57,6 +56,20 @@ import tools.jackson.databind.type.LogicalType;
 /** Configures Tomcat, the firewall, JSON and the admission of requests. */
 @Configuration(proxyBeanMethods = false)
 public class EdgeConfiguration implements WebMvcConfigurer {
+    /** All users can have half as many requests in progress as there are connections: each holds up to 44 KiB until its reply is read. */
+    private static final int REQUESTS_PART = 2;
+    /** Written to a socket at once. A poll of 1,000 × 256 B needs less than half of the system time that it needs with 8 KiB. */
+    private static final int SOCKET_WRITE_BYTES = 32 << 10;
+    /**
+     * The system buffers this much of a reply that the client has not read. By default it buffers 4 MB per connection, and hundreds of unread replies keep the server busy with
+     * filling them.
+     */
+    private static final int SOCKET_SEND_BUFFER_BYTES = 512 << 10;
+    /** Daily files of the access log. */
+    private static final int ACCESS_LOG_DAYS_KEPT = 30;
+    /** How long the rest of a refused body is read and discarded, so that the client sees the reply instead of a connection reset. */
+    private static final int UNREAD_BODY_MAX_MILLIS = 10_000;
+
     /** After Spring Security (−100), so that the caller is known. */
     private static final int AFTER_SECURITY = 0;
 
@@ -66,7 +79,7 @@ public class EdgeConfiguration implements WebMvcConfigurer {
         TrustedProxies proxies = settings.trustedProxies();
         return factory -> {
             factory.setProtocol(HttpProtocol.class.getName());
-            factory.addEngineValves(new UnreadBody(Duration.ofMillis(Limits.UNREAD_BODY_MAX_MILLIS)));
+            factory.addEngineValves(new UnreadBody(Duration.ofMillis(UNREAD_BODY_MAX_MILLIS)));
             if (settings.accessLog() != null) {
                 factory.addEngineValves(accessLog(settings.accessLog()));
             }
@@ -82,9 +95,9 @@ public class EdgeConfiguration implements WebMvcConfigurer {
                 // With "Expect: 100-continue", a client gets a refusal before it sends a large body.
                 connector.setProperty("continueResponseTiming", ContinueResponseTiming.ON_REQUEST_BODY_READ.toString());
                 connector.setProperty("maxConnections", Integer.toString(settings.connections()));
-                connector.setProperty("socket.appReadBufSize", Integer.toString(Limits.SOCKET_READ_BYTES));
-                connector.setProperty("socket.appWriteBufSize", Integer.toString(Limits.SOCKET_WRITE_BYTES));
-                connector.setProperty("socket.txBufSize", Integer.toString(Limits.SOCKET_SEND_BUFFER_BYTES));
+                connector.setProperty("socket.appReadBufSize", Integer.toString(HttpProtocol.SOCKET_READ_BYTES));
+                connector.setProperty("socket.appWriteBufSize", Integer.toString(SOCKET_WRITE_BYTES));
+                connector.setProperty("socket.txBufSize", Integer.toString(SOCKET_SEND_BUFFER_BYTES));
             });
             factory.addContextCustomizers(context -> {
                 if (context.getParent() instanceof StandardHost host) {
@@ -121,7 +134,7 @@ public class EdgeConfiguration implements WebMvcConfigurer {
             valve.setDirectory(where);
             valve.setPrefix("access");
             valve.setSuffix(".json");
-            valve.setMaxDays(Limits.ACCESS_LOG_DAYS_KEPT);
+            valve.setMaxDays(ACCESS_LOG_DAYS_KEPT);
         }
         return valve;
     }
@@ -142,7 +155,7 @@ public class EdgeConfiguration implements WebMvcConfigurer {
         return new RequestBudget(
                 settings.inFlightBytes(),
                 RequestBudget.heldBy(settings.requestBodyBytes()),
-                Math.max(2, settings.connections() / Limits.REQUESTS_PART),
+                Math.max(2, settings.connections() / REQUESTS_PART),
                 settings.writesPerUser());
     }
 

@@ -2,7 +2,6 @@
 package io.keptlog.http.edge;
 
 import io.keptlog.access.LoginThrottle;
-import io.keptlog.domain.Limits;
 import jakarta.servlet.ServletException;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -41,6 +40,13 @@ import org.apache.tomcat.util.net.SocketWrapperBase;
  * <p>Tomcat creates this class by name.
  */
 public final class HttpProtocol extends Http11NioProtocol {
+    /** Read from a socket at once. With Tomcat's 8 KiB, a body of 1,000 × 256 B takes 46 system calls. */
+    static final int SOCKET_READ_BYTES = 16 << 10;
+    /** The same for the first connections, which makes long replies faster. */
+    private static final int SOCKET_WRITE_LARGE_BYTES = 128 << 10;
+    /** One in so many of the allowed connections can have the large buffer. Together they take 1 % of the heap. */
+    private static final int SOCKET_WRITE_LARGE_PART = 64;
+
     public HttpProtocol() {
         super(new FairEndpoint());
     }
@@ -137,11 +143,9 @@ public final class HttpProtocol extends Http11NioProtocol {
         /** Tomcat creates a channel only when it has none to reuse, so the count limits the large buffers. */
         @Override
         protected NioChannel createChannel(SocketBufferHandler buffers) {
-            boolean few = getConnectionCount() <= getMaxConnections() / Limits.SOCKET_WRITE_LARGE_PART;
+            boolean few = getConnectionCount() <= getMaxConnections() / SOCKET_WRITE_LARGE_PART;
             return super.createChannel(
-                    few
-                            ? new SocketBufferHandler(Limits.SOCKET_READ_BYTES, Limits.SOCKET_WRITE_LARGE_BYTES, false)
-                            : buffers);
+                    few ? new SocketBufferHandler(SOCKET_READ_BYTES, SOCKET_WRITE_LARGE_BYTES, false) : buffers);
         }
 
         private boolean isUsedSince(long millisSinceEpoch) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.edge;
 
-import io.keptlog.domain.Limits;
 import jakarta.servlet.ServletOutputStream;
 import jakarta.servlet.WriteListener;
 import jakarta.servlet.http.HttpServletResponse;
@@ -25,6 +24,15 @@ import org.jspecify.annotations.Nullable;
  * <p>Used by one thread, which must close it.
  */
 final class PacedResponse extends HttpServletResponseWrapper implements AutoCloseable {
+    /** A client can make the server wait for this long in total while it reads a reply ... */
+    static final int REPLY_GRACE_MILLIS = 30_000;
+    /** ... and must then have read it at this average rate while the server waited. */
+    static final int REPLY_MIN_BYTES_PER_SECOND = 4 << 10;
+    /** Longer replies take turns while they are produced, as many at the same time as there are cores. */
+    static final int REPLY_SHORT_BYTES = 4 << 10;
+    /** A reply that has waited this long continues without its turn: in a cluster, those who have one may be waiting for another broker. */
+    private static final int REPLY_TURN_MAX_MILLIS = 1_000;
+
     private final Semaphore turns;
     private final LongSupplier nanoClock;
     private @Nullable Paced paced;
@@ -80,18 +88,18 @@ final class PacedResponse extends HttpServletResponseWrapper implements AutoClos
             waitedNanos += nanoClock.getAsLong() - begun;
             written += length;
             long waitedMillis = TimeUnit.NANOSECONDS.toMillis(waitedNanos);
-            if (waitedMillis > Limits.REPLY_GRACE_MILLIS
-                    && written < TimeUnit.MILLISECONDS.toSeconds(waitedMillis) * Limits.REPLY_MIN_BYTES_PER_SECOND) {
+            if (waitedMillis > REPLY_GRACE_MILLIS
+                    && written < TimeUnit.MILLISECONDS.toSeconds(waitedMillis) * REPLY_MIN_BYTES_PER_SECOND) {
                 throw new SocketTimeoutException("The client reads the reply too slowly.");
             }
-            if (written > Limits.REPLY_SHORT_BYTES) {
+            if (written > REPLY_SHORT_BYTES) {
                 awaitTurn();
             }
         }
 
         private void awaitTurn() throws IOException {
             try {
-                hasTurn = turns.tryAcquire(Limits.REPLY_TURN_MAX_MILLIS, TimeUnit.MILLISECONDS);
+                hasTurn = turns.tryAcquire(REPLY_TURN_MAX_MILLIS, TimeUnit.MILLISECONDS);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 throw new InterruptedIOException("Interrupted while writing a reply.");

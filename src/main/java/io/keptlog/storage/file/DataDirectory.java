@@ -3,7 +3,6 @@ package io.keptlog.storage.file;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import io.keptlog.domain.Limits;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.file.FileLayer.StoreFile;
 import java.io.Closeable;
@@ -31,6 +30,9 @@ import org.jspecify.annotations.Nullable;
  * created. Thread-safe.
  */
 public final class DataDirectory implements AutoCloseable {
+    /** Reserved so that deletions and compactions work on a full disk; at most one percent of a small disk. */
+    private static final long RESERVE_BYTES = 16L << 20;
+
     /** Names that an interrupted first start leaves, and that a file system creates in its root. */
     private static final Set<String> OF_FIRST_START =
             Set.of("lock", "epoch", "format.new", "format.tmp", "reserve", "secret", "lost+found");
@@ -392,7 +394,7 @@ public final class DataDirectory implements AutoCloseable {
             }
             Path directory = Objects.requireNonNull(file.toAbsolutePath().getParent());
             long usable = files.usableBytes(directory);
-            long target = Math.min(Limits.RESERVE_BYTES, usable / 100 / 4096 * 4096);
+            long target = Math.min(RESERVE_BYTES, usable / 100 / 4096 * 4096);
             boolean exists = files.exists(file);
             try (StoreFile reserve = files.open(file, exists ? FileLayer.Mode.READ_WRITE : FileLayer.Mode.CREATE_NEW)) {
                 long size = reserve.size();
@@ -402,7 +404,7 @@ public final class DataDirectory implements AutoCloseable {
                     size = target;
                 }
                 // On a small or full disk it may grow later, so the checks end only at the full size.
-                whole = size >= Limits.RESERVE_BYTES;
+                whole = size >= RESERVE_BYTES;
                 return size > 0 && size >= target;
             } catch (NoSpaceException e) {
                 // The reserve must not take the last blocks: free them and try again later.

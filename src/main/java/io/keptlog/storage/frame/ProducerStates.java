@@ -3,7 +3,6 @@ package io.keptlog.storage.frame;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import java.math.BigInteger;
 import java.nio.ByteBuffer;
@@ -20,11 +19,18 @@ import org.jspecify.annotations.Nullable;
  * and their order, so it can be restored from the log, or from a snapshot and the frames after it.
  * <p>Not thread-safe: call it under the lock that orders the partition's appends. It changes only by {@link #applied}, after a successful
  * write, so a batch whose write failed is new when it is sent again.
- * <p>Forgets producers that have not appended for {@link Limits#PRODUCER_EXPIRY_SECONDS}, and the least recent ones when there are more than
- * {@link Limits#PRODUCERS_PER_PARTITION_MAX}.
+ * <p>Forgets producers that have not appended for {@link #PRODUCER_EXPIRY_SECONDS}, and the least recent ones when there are more than
+ * {@link #PRODUCERS_PER_PARTITION_MAX}.
  */
 public final class ProducerStates {
-    private static final long EXPIRY_MICROS = TimeUnit.SECONDS.toMicros(Limits.PRODUCER_EXPIRY_SECONDS);
+    /** Acknowledgements of one producer that a partition remembers and can repeat. */
+    private static final int PRODUCER_CONFIRMATIONS_KEPT = 5;
+    /** Producers that a partition remembers, about 1.5 MB; those that have not appended for the longest time are forgotten first. */
+    static final int PRODUCERS_PER_PARTITION_MAX = 4_096;
+    /** A producer that has not appended for a week is forgotten: no client retries for that long. */
+    static final int PRODUCER_EXPIRY_SECONDS = 7 * 24 * 3_600;
+
+    private static final long EXPIRY_MICROS = TimeUnit.SECONDS.toMicros(PRODUCER_EXPIRY_SECONDS);
 
     /** By producer ID, in the order of their last appends. */
     private final Map<Long, ProducerState> states = new LinkedHashMap<>();
@@ -37,7 +43,7 @@ public final class ProducerStates {
         for (ProducerState one : copy) {
             states.put(one.producerId(), one);
         }
-        if (states.size() != copy.size() || copy.size() > Limits.PRODUCERS_PER_PARTITION_MAX) {
+        if (states.size() != copy.size() || copy.size() > PRODUCERS_PER_PARTITION_MAX) {
             throw new IllegalArgumentException(copy.size() + " producers, of which " + states.size() + " differ");
         }
     }
@@ -81,7 +87,7 @@ public final class ProducerStates {
                 ? before.with(run, appendMicros)
                 : new ProducerState(stamp.producerId(), stamp.epoch(), List.of(run), appendMicros);
         states.put(stamp.producerId(), after);
-        if (states.size() > Limits.PRODUCERS_PER_PARTITION_MAX) {
+        if (states.size() > PRODUCERS_PER_PARTITION_MAX) {
             states.remove(states.keySet().iterator().next());
         }
     }
@@ -130,7 +136,7 @@ public final class ProducerStates {
         private static final int RUN_BYTES = 40;
         /** Size of the largest snapshot. */
         public static final int BYTES_MAX =
-                Limits.PRODUCERS_PER_PARTITION_MAX * (HEAD_BYTES + ProducerState.RUNS_MAX * RUN_BYTES);
+                PRODUCERS_PER_PARTITION_MAX * (HEAD_BYTES + ProducerState.RUNS_MAX * RUN_BYTES);
 
         private ProducerCodec() {}
 
@@ -239,7 +245,7 @@ public final class ProducerStates {
      */
     public record ProducerState(long producerId, int epoch, List<StoredRun> runs, long lastAppendMicros) {
         /** One run for each acknowledgement that can be repeated exactly, and one for everything before them. */
-        static final int RUNS_MAX = Limits.PRODUCER_CONFIRMATIONS_KEPT + 1;
+        static final int RUNS_MAX = PRODUCER_CONFIRMATIONS_KEPT + 1;
 
         public ProducerState {
             runs = List.copyOf(runs);

@@ -5,7 +5,6 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Fault;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.RecoveryReport.Action;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
@@ -80,7 +79,7 @@ public final class FileCatalog implements Catalog {
      * @throws DataDirectoryException the directory cannot be read, or the disk is full at the first start
      */
     public static FileCatalog open(DataDirectory data, RecoveryReports reports, JournalEnvironment environment) {
-        return open(data, reports, environment, settings(data), Limits.JOURNAL_SYNC_MAX_MILLIS);
+        return open(data, reports, environment, settings(data), Journal.JOURNAL_SYNC_MAX_MILLIS);
     }
 
     /**
@@ -168,7 +167,7 @@ public final class FileCatalog implements Catalog {
         CatalogState now = written;
         return () -> {
             byte[] json = CatalogJson.encode(now.withoutExpiredRevocations(nowSeconds()));
-            int part = Limits.JOURNAL_SNAPSHOT_PART_BYTES;
+            int part = Journal.JOURNAL_SNAPSHOT_PART_BYTES;
             return IntStream.iterate(0, from -> from < json.length, from -> from + part)
                     .mapToObj(from -> Arrays.copyOfRange(json, from, Math.min(json.length, from + part)))
                     .iterator();
@@ -203,11 +202,11 @@ public final class FileCatalog implements Catalog {
             C change = decide.apply(base);
             CatalogState next = base.apply(change);
             byte[] record = CatalogJson.encode(change);
-            if (record.length > Limits.JOURNAL_RECORD_MAX_BYTES) {
+            if (record.length > JournalFile.JOURNAL_RECORD_MAX_BYTES) {
                 throw new KeptlogException(
                         ErrorCode.BAD_REQUEST,
                         "the change has " + record.length + " bytes; the maximum is "
-                                + Limits.JOURNAL_RECORD_MAX_BYTES);
+                                + JournalFile.JOURNAL_RECORD_MAX_BYTES);
             }
             append(change, record, next, late);
             state = next;

@@ -50,6 +50,13 @@ import org.slf4j.LoggerFactory;
  * because each record is complete in itself; a recovery report says so.
  */
 public final class FileOffsetStore implements OffsetStore {
+    /** Stored offsets of the whole server; fewer if they would take more than an eighth of the heap. */
+    private static final int CONSUMER_OFFSETS_MAX = 2_000_000;
+    /** Approximate heap that one stored offset takes. */
+    private static final int CONSUMER_OFFSET_BYTES = 100;
+    /** For each character of the consumer's name, which is also stored in each snapshot. */
+    private static final int CONSUMER_NAME_CHAR_BYTES = 5;
+
     private static final int NAMED_CONSUMERS_MAX = 3;
     private static final Logger LOG = LoggerFactory.getLogger(FileOffsetStore.class);
     private static final String COMPONENT = "offset journal";
@@ -235,7 +242,7 @@ public final class FileOffsetStore implements OffsetStore {
         } finally {
             journal.lock.unlock();
         }
-        journal.awaitPersisted(end, Deadline.inMillis(Limits.JOURNAL_SYNC_MAX_MILLIS));
+        journal.awaitPersisted(end, Deadline.inMillis(Journal.JOURNAL_SYNC_MAX_MILLIS));
         long highest = beyond.stream().mapToLong(ConsumerOffset::offset).max().getAsLong();
         reports.add(new RecoveryReport(
                 journal.environment.clock().instant(),
@@ -301,13 +308,12 @@ public final class FileOffsetStore implements OffsetStore {
          * @param heapBytes maximum size of the heap; offsets may use an eighth of it
          */
         OffsetTable(long heapBytes) {
-            maxBytes = Math.min((long) Limits.CONSUMER_OFFSETS_MAX * Limits.CONSUMER_OFFSET_BYTES, heapBytes / 8);
+            maxBytes = Math.min((long) CONSUMER_OFFSETS_MAX * CONSUMER_OFFSET_BYTES, heapBytes / 8);
         }
 
         private static long bytes(ConsumerOffset stored) {
             String name = stored.consumer().name();
-            return Limits.CONSUMER_OFFSET_BYTES
-                    + (name == null ? 0 : (long) Limits.CONSUMER_NAME_CHAR_BYTES * name.length());
+            return CONSUMER_OFFSET_BYTES + (name == null ? 0 : (long) CONSUMER_NAME_CHAR_BYTES * name.length());
         }
 
         @Nullable
@@ -353,7 +359,7 @@ public final class FileOffsetStore implements OffsetStore {
                         "A partition keeps the offsets of at most " + Limits.CONSUMER_OFFSETS_PER_PARTITION_MAX
                                 + " consumers; delete some.");
             }
-            if (usedBytes.get() + Limits.CONSUMER_OFFSET_BYTES > maxBytes) {
+            if (usedBytes.get() + CONSUMER_OFFSET_BYTES > maxBytes) {
                 throw new KeptlogException(
                         ErrorCode.SERVER_BUSY,
                         "The server has no memory for the offsets of more consumers; delete some.");
@@ -407,7 +413,7 @@ public final class FileOffsetStore implements OffsetStore {
                     .flatMap(partition -> partition.getValue().entrySet().stream()
                             .map(o -> OffsetRecord.takenBack(partition.getKey(), o.getKey(), o.getValue())));
             return Stream.concat(offsets, before)
-                    .gather(Gatherers.windowFixed(Limits.JOURNAL_SNAPSHOT_PART_BYTES / OffsetRecord.BYTES))
+                    .gather(Gatherers.windowFixed(Journal.JOURNAL_SNAPSHOT_PART_BYTES / OffsetRecord.BYTES))
                     .map(OffsetRecord::encode);
         }
     }

@@ -5,7 +5,6 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability.Evidence;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Fault;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.RecoveryReport.Action;
 import io.keptlog.domain.RecoveryReport.Found;
@@ -31,11 +30,14 @@ import org.slf4j.LoggerFactory;
 import tools.jackson.core.JacksonException;
 
 /**
- * Recovery reports in their own journal, {@code reports/}: one JSON record each, at most {@link Limits#RECOVERY_REPORTS_MAX}. Opened before
+ * Recovery reports in their own journal, {@code reports/}: one JSON record each, at most {@link #RECOVERY_REPORTS_MAX}. Opened before
  * everything that may report. A report is durable when {@link #add} returns. When the journal itself is damaged, the readable reports are
  * kept, and a new report says that others are missing. Thread-safe.
  */
 public final class FileRecoveryReports implements RecoveryReports, AutoCloseable {
+    /** Recovery reports that are kept; the oldest are dropped first. */
+    static final int RECOVERY_REPORTS_MAX = 10_000;
+
     private static final Logger LOG = LoggerFactory.getLogger(FileRecoveryReports.class);
     private static final String COMPONENT = "report journal";
     private static final String PART = "reports";
@@ -139,13 +141,13 @@ public final class FileRecoveryReports implements RecoveryReports, AutoCloseable
 
     private void put(KeptReport report) {
         long end = journal.appendWithReserve(List.of(ReportRecord.write(report)), () -> remember(report));
-        Evidence unused = journal.awaitPersisted(end, Deadline.inMillis(Limits.JOURNAL_SYNC_MAX_MILLIS));
+        Evidence unused = journal.awaitPersisted(end, Deadline.inMillis(Journal.JOURNAL_SYNC_MAX_MILLIS));
     }
 
     private synchronized void remember(KeptReport report) {
         reports.put(report.id(), report);
         nextId = Math.max(nextId, report.id() + 1);
-        if (reports.size() > Limits.RECOVERY_REPORTS_MAX) {
+        if (reports.size() > RECOVERY_REPORTS_MAX) {
             // Resolved reports are dropped first.
             long oldest = reports.values().stream()
                     .filter(kept -> !kept.isOpen())

@@ -50,6 +50,15 @@ import org.slf4j.LoggerFactory;
  * <p>Positions ("ends") count the writes since the start and are exclusive.
  */
 public final class Journal implements SyncTarget, AutoCloseable {
+    /** A journal is compacted when the records after its snapshot are larger than this and larger than the snapshot. */
+    private static final int JOURNAL_COMPACT_BYTES = 4 << 20;
+    /** How long to wait after an abandoned compaction. */
+    private static final int JOURNAL_REWRITE_PAUSE_MILLIS = 10_000;
+    /** One part of a snapshot; limits the memory that a compaction takes. */
+    static final int JOURNAL_SNAPSHOT_PART_BYTES = 1 << 20;
+    /** How long a catalog change or a recovery report waits for its fsync; after that its outcome is unknown. */
+    static final int JOURNAL_SYNC_MAX_MILLIS = 30_000;
+
     private static final Logger LOG = LoggerFactory.getLogger(Journal.class);
     private static final long CHECKPOINT_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final long RESERVE_MILLIS = 5_000;
@@ -431,8 +440,7 @@ public final class Journal implements SyncTarget, AutoCloseable {
                 lock.unlock();
             }
             if (ended != null && !switchGeneration(ended)) {
-                compactNotBeforeNanos =
-                        System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(Limits.JOURNAL_REWRITE_PAUSE_MILLIS);
+                compactNotBeforeNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(JOURNAL_REWRITE_PAUSE_MILLIS);
                 ended.discard();
             }
             lock.lock();
@@ -586,7 +594,7 @@ public final class Journal implements SyncTarget, AutoCloseable {
                     fenced,
                     timedOut,
                     Limits.FLUSH_AGE_DEFAULT_MILLIS,
-                    Limits.JOURNAL_COMPACT_BYTES);
+                    JOURNAL_COMPACT_BYTES);
         }
 
         JournalSettings withFlushAgeMillis(long millis) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.journal;
 
-import io.keptlog.domain.Limits;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.journal.JournalFile.Frame;
 import java.io.IOException;
@@ -18,6 +17,9 @@ import org.slf4j.LoggerFactory;
  * journal.
  */
 final class JournalCompaction implements Runnable {
+    /** Records that arrive during a compaction are queued; if they exceed this size, the compaction is abandoned and tried later. */
+    private static final int JOURNAL_BACKLOG_BYTES = 16 << 20;
+
     private static final Logger LOG = LoggerFactory.getLogger(JournalCompaction.class);
     /** A smaller backlog is copied by the journal. */
     private static final long SMALL_BYTES = 64 << 10;
@@ -116,8 +118,8 @@ final class JournalCompaction implements Runnable {
             backlog.add(bytes);
             backlogBytes += bytes.length;
         }
-        if (backlogBytes > Limits.JOURNAL_BACKLOG_BYTES) {
-            fail(new IOException("more than " + Limits.JOURNAL_BACKLOG_BYTES + " bytes were appended meanwhile"));
+        if (backlogBytes > JOURNAL_BACKLOG_BYTES) {
+            fail(new IOException("more than " + JOURNAL_BACKLOG_BYTES + " bytes were appended meanwhile"));
         }
     }
 

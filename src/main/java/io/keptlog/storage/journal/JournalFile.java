@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.journal;
 
-import io.keptlog.domain.Limits;
 import io.keptlog.storage.file.ChecksummedFile;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
@@ -24,8 +23,13 @@ import org.jspecify.annotations.Nullable;
  * as it was before the call; after any other exception its state is unknown.
  */
 public final class JournalFile implements Closeable {
+    /** One record, or one part of a snapshot: far larger than any catalog change that the request limits allow. */
+    static final int JOURNAL_RECORD_MAX_BYTES = 64 << 20;
+    /** Zeros written ahead of the records. */
+    private static final int JOURNAL_ROOM_BYTES = 256 << 10;
+
     private static final MemorySegment ZEROS =
-            MemorySegment.ofArray(new byte[Limits.JOURNAL_ROOM_BYTES]).asReadOnly();
+            MemorySegment.ofArray(new byte[JOURNAL_ROOM_BYTES]).asReadOnly();
 
     private static final String TEMPORARY = ".tmp";
 
@@ -138,7 +142,7 @@ public final class JournalFile implements Closeable {
             return;
         }
         try {
-            zeroUpTo(roundUp(needed, Limits.JOURNAL_ROOM_BYTES));
+            zeroUpTo(roundUp(needed, JOURNAL_ROOM_BYTES));
         } catch (NoSpaceException e) {
             zeroUpTo(roundUp(needed, JournalLayout.PAGE_BYTES));
         }
@@ -146,9 +150,9 @@ public final class JournalFile implements Closeable {
 
     /** Makes room before it is needed. */
     void makeRoomAhead() throws IOException {
-        if (roomEnd - position < Limits.JOURNAL_ROOM_BYTES / 4) {
+        if (roomEnd - position < JOURNAL_ROOM_BYTES / 4) {
             try {
-                zeroUpTo(roundUp(position + 1, Limits.JOURNAL_ROOM_BYTES) + Limits.JOURNAL_ROOM_BYTES);
+                zeroUpTo(roundUp(position + 1, JOURNAL_ROOM_BYTES) + JOURNAL_ROOM_BYTES);
             } catch (NoSpaceException e) {
                 return; // No record was refused yet; the append that needs the room reports it.
             }
@@ -401,7 +405,7 @@ public final class JournalFile implements Closeable {
                 return -1;
             }
             int length = file.get(ChecksummedFile.U32, at + ChecksummedFile.CONTENT_AT);
-            return length >= 0 && length <= Math.min(left, Limits.JOURNAL_RECORD_MAX_BYTES) ? length : -1;
+            return length >= 0 && length <= Math.min(left, JOURNAL_RECORD_MAX_BYTES) ? length : -1;
         }
     }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.journal;
 
-import io.keptlog.domain.Limits;
 import io.keptlog.storage.file.ChecksummedFile;
 import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
 import io.keptlog.storage.file.FileLayer;
@@ -23,6 +22,9 @@ import java.util.stream.Stream;
 
 /** Reads all generations of a journal and merges its copies. Changes nothing. */
 public final class JournalRecovery {
+    /** A journal is read into memory as a whole at startup. */
+    private static final int JOURNAL_FILE_MAX_BYTES = 1 << 30;
+
     private final FileLayer files;
     private final List<Path> directories;
     private final TreeMap<Long, List<ScannedFile>> generations = new TreeMap<>(Comparator.reverseOrder());
@@ -286,8 +288,8 @@ public final class JournalRecovery {
 
         private static MemorySegment read(FileLayer files, Path path) throws IOException {
             try (StoreFile in = files.open(path, FileLayer.Mode.READ)) {
-                if (in.size() > Limits.JOURNAL_FILE_MAX_BYTES) {
-                    throw new IOException("larger than " + Limits.JOURNAL_FILE_MAX_BYTES + " bytes");
+                if (in.size() > JOURNAL_FILE_MAX_BYTES) {
+                    throw new IOException("larger than " + JOURNAL_FILE_MAX_BYTES + " bytes");
                 }
                 MemorySegment bytes = ChecksummedFile.allocate(in.size());
                 return bytes.asSlice(0, in.read(bytes, 0));

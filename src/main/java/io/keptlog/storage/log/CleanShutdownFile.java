@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.log;
 
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.storage.file.ChecksummedFile;
 import io.keptlog.storage.file.DurableFiles;
@@ -33,6 +32,9 @@ import org.slf4j.LoggerFactory;
  * @param partitions each with its last checkpoint, whose end is the log's end
  */
 public record CleanShutdownFile(Map<PartitionRef, Checkpoint> partitions) {
+    /** Partitions in the clean-shutdown file, which then has 120 MB. */
+    private static final int CLEAN_MARKER_PARTITIONS_MAX = 1_000_000;
+
     private static final Logger LOG = LoggerFactory.getLogger(CleanShutdownFile.class);
     private static final int MAGIC = 0x4C_43_4C_4B;
     private static final int VERSION = 1;
@@ -43,8 +45,8 @@ public record CleanShutdownFile(Map<PartitionRef, Checkpoint> partitions) {
 
     public CleanShutdownFile {
         partitions = Map.copyOf(partitions);
-        if (partitions.size() > Limits.CLEAN_MARKER_PARTITIONS_MAX) {
-            throw new IllegalArgumentException("the clean file holds at most " + Limits.CLEAN_MARKER_PARTITIONS_MAX
+        if (partitions.size() > CLEAN_MARKER_PARTITIONS_MAX) {
+            throw new IllegalArgumentException("the clean file holds at most " + CLEAN_MARKER_PARTITIONS_MAX
                     + " partitions, not " + partitions.size());
         }
     }
@@ -81,7 +83,7 @@ public record CleanShutdownFile(Map<PartitionRef, Checkpoint> partitions) {
     }
 
     private static @Nullable CleanShutdownFile parse(FileLayer files, Path dataDir) throws IOException {
-        long maxBytes = HEADER_BYTES + (long) ENTRY_BYTES * Limits.CLEAN_MARKER_PARTITIONS_MAX;
+        long maxBytes = HEADER_BYTES + (long) ENTRY_BYTES * CLEAN_MARKER_PARTITIONS_MAX;
         MemorySegment bytes = ChecksummedFile.read(files, path(dataDir), HEADER_BYTES, maxBytes);
         if (bytes == null || !ChecksummedFile.isValid(bytes, MAGIC)) {
             return null;

@@ -4,7 +4,6 @@ package io.keptlog.storage.log;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.log.LogSegment.Mapping;
 import java.io.IOException;
@@ -26,6 +25,15 @@ import java.util.concurrent.TimeoutException;
  * <p>Thread-safe. Lengths in bytes.
  */
 final class ColdReads implements AutoCloseable {
+    /** Concurrent reads of data that is not in memory: enough to keep a fast disk busy. */
+    private static final int COLD_READ_THREADS = 16;
+    /** Readers that wait for a read from the disk; more are told to retry. */
+    private static final int COLD_READS_WAITING_MAX = 10_000;
+    /** How long a reader waits for the disk. */
+    private static final int COLD_READ_MAX_MILLIS = 30_000;
+    /** Checked for presence in memory, and read, at once. A check takes about a microsecond, and larger reads are not faster. */
+    private static final int COLD_READ_BYTES = 256 << 10;
+
     private static final long IDLE_SECONDS = 30;
 
     /** The smallest page of any system. */
@@ -37,7 +45,7 @@ final class ColdReads implements AutoCloseable {
 
     /** @param threads creates platform threads */
     ColdReads(FileLayer files, ThreadFactory threads) {
-        this(files, threads, Limits.COLD_READ_THREADS, Limits.COLD_READS_WAITING_MAX, Limits.COLD_READ_MAX_MILLIS);
+        this(files, threads, COLD_READ_THREADS, COLD_READS_WAITING_MAX, COLD_READ_MAX_MILLIS);
     }
 
     ColdReads(FileLayer files, ThreadFactory threads, int threadsMax, int waitingMax, long waitMillis) {
@@ -129,12 +137,12 @@ final class ColdReads implements AutoCloseable {
             long from = Math.max(position, loadedTo);
             long needed = Math.min(end, position + length);
             long checked = Math.min(end, Math.max(needed, from + checkBytes));
-            checkBytes = Math.min(4 * checkBytes, Limits.COLD_READ_BYTES);
+            checkBytes = Math.min(4 * checkBytes, COLD_READ_BYTES);
             if (files.isInMemory(mapping.memory().asSlice(from, checked - from))) {
                 loadedTo = checked;
                 return;
             }
-            long to = Math.min(end, Math.max(needed, from + Limits.COLD_READ_BYTES));
+            long to = Math.min(end, Math.max(needed, from + COLD_READ_BYTES));
             try {
                 load(from, to);
                 loadedTo = to;

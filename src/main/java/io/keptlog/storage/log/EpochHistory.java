@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.log;
 
-import io.keptlog.domain.Limits;
 import io.keptlog.storage.file.ChecksummedFile;
 import io.keptlog.storage.file.DurableFiles;
 import io.keptlog.storage.file.FileLayer;
@@ -18,6 +17,9 @@ import org.jspecify.annotations.Nullable;
  * the messages that the reader has seen. Epochs and base offsets strictly increase.
  */
 public record EpochHistory(List<Entry> entries) {
+    /** Epochs that a partition remembers, one per server start that wrote to it: 1.6 MB. The oldest are forgotten first. */
+    private static final int EPOCHS_PER_PARTITION_MAX = 100_000;
+
     /** An epoch and the first offset written under it. */
     public record Entry(long epoch, long baseOffset) {}
 
@@ -25,9 +27,9 @@ public record EpochHistory(List<Entry> entries) {
 
     public EpochHistory {
         entries = List.copyOf(entries);
-        if (!increases(entries) || entries.size() > Limits.EPOCHS_PER_PARTITION_MAX) {
+        if (!increases(entries) || entries.size() > EPOCHS_PER_PARTITION_MAX) {
             throw new IllegalArgumentException("epochs and base offsets must increase, with at most "
-                    + Limits.EPOCHS_PER_PARTITION_MAX + " entries: " + entries);
+                    + EPOCHS_PER_PARTITION_MAX + " entries: " + entries);
         }
     }
 
@@ -64,7 +66,7 @@ public record EpochHistory(List<Entry> entries) {
         if (!entries.isEmpty() && newest() >= epoch) {
             return this;
         }
-        int drop = Math.max(0, entries.size() + 1 - Limits.EPOCHS_PER_PARTITION_MAX);
+        int drop = Math.max(0, entries.size() + 1 - EPOCHS_PER_PARTITION_MAX);
         var more = new ArrayList<>(entries.subList(drop, entries.size()));
         more.add(new Entry(epoch, baseOffset));
         return new EpochHistory(more);
@@ -117,7 +119,7 @@ public record EpochHistory(List<Entry> entries) {
          * @return null when the file is missing, damaged or of another incarnation
          */
         public static @Nullable EpochHistory read(FileLayer files, Path path, long incarnation) throws IOException {
-            long maxBytes = HEADER_BYTES + (long) ENTRY_BYTES * Limits.EPOCHS_PER_PARTITION_MAX;
+            long maxBytes = HEADER_BYTES + (long) ENTRY_BYTES * EPOCHS_PER_PARTITION_MAX;
             MemorySegment bytes = ChecksummedFile.read(files, path, HEADER_BYTES, maxBytes);
             if (bytes == null
                     || (bytes.byteSize() - HEADER_BYTES) % ENTRY_BYTES != 0

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.log;
 
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.message.RecordLayout;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.StoreFile;
@@ -24,6 +23,9 @@ import org.jspecify.annotations.Nullable;
  * the tools that verify, list and repair segments. Changes nothing; not thread-safe.
  */
 public final class FrameScanner {
+    /** Read by recovery at once: large enough for the full speed of the disk, small enough for many partitions at once. */
+    static final int RECOVERY_READ_BYTES = 1 << 20;
+
     private static final int WINDOW_BYTES = 64 << 10;
     private static final long PAGE_BYTES = 4096;
     private static final MemorySegment ZEROS =
@@ -419,7 +421,7 @@ public final class FrameScanner {
         private FileFrameBytes(StoreFile file, long sizeBytes) {
             this.file = file;
             this.sizeBytes = sizeBytes;
-            this.chunk = arena.allocate(Math.clamp(sizeBytes, 1, Limits.RECOVERY_READ_BYTES));
+            this.chunk = arena.allocate(Math.clamp(sizeBytes, 1, RECOVERY_READ_BYTES));
         }
 
         public static FileFrameBytes open(FileLayer files, Path path) throws IOException {

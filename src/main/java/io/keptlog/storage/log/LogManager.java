@@ -44,6 +44,13 @@ import org.slf4j.LoggerFactory;
  * graceful stop ({@link #drain}, then {@link #close}) leaves the {@link CleanShutdownFile}.
  */
 public final class LogManager implements PartitionLogs {
+    /** Concurrent fsyncs that writers wait for: the kernel merges the flushes of up to about this many files. */
+    private static final int SYNC_THREADS = 32;
+    /** Far below the 65,530 mappings that Linux allows a process by default, which leaves space for those that readers still hold. */
+    private static final int MAPPED_SEGMENTS_MAX = 8_192;
+    /** Partitions that are recovered at the same time; the disk is the bottleneck. */
+    private static final int RECOVERY_THREADS = 8;
+
     private static final Logger LOG = LoggerFactory.getLogger(LogManager.class);
     private static final long RETRY_READ_ONLY_NANOS = TimeUnit.SECONDS.toNanos(2);
     private static final long TICK_MIN_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
@@ -358,10 +365,10 @@ public final class LogManager implements PartitionLogs {
         public static LogSettings defaults() {
             return new LogSettings(
                     Limits.FLUSH_AGE_DEFAULT_MILLIS,
-                    Limits.SYNC_THREADS,
+                    SYNC_THREADS,
                     Limits.SLOW_SYNC_MILLIS,
-                    Limits.MAPPED_SEGMENTS_MAX,
-                    Limits.RECOVERY_THREADS);
+                    MAPPED_SEGMENTS_MAX,
+                    RECOVERY_THREADS);
         }
 
         public LogSettings withFlushAgeMillis(int millis) {

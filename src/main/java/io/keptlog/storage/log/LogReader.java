@@ -4,7 +4,6 @@ package io.keptlog.storage.log;
 import static io.keptlog.storage.frame.FrameHeader.HEADER_BYTES;
 
 import io.keptlog.domain.Deadline;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.message.RecordLayout;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.domain.message.Slice.RecordRun;
@@ -31,6 +30,11 @@ import org.jspecify.annotations.Nullable;
  * <p>The collected records point into mapped files, which stay mapped until {@link #unpin}. Lengths and positions in bytes.
  */
 final class LogReader {
+    /** A read of messages that checks more than this takes turns with others, as many at the same time as there are cores. */
+    private static final int READ_SHORT_BYTES = 64 << 10;
+    /** A read that has waited this long for its turn continues without one. */
+    private static final int READ_TURN_MAX_MILLIS = 1_000;
+
     private static final int SMALLEST_PAGE_BYTES = 4096;
 
     private final ColdReads coldReads;
@@ -225,8 +229,8 @@ final class LogReader {
     /** Long reads take turns, so that some carriers of virtual threads stay free for everybody else. */
     private int checksum(MemorySegment stored) {
         checkedBytes += stored.byteSize();
-        boolean hasTurn = checkedBytes > Limits.READ_SHORT_BYTES
-                && Deadline.inMillis(Limits.READ_TURN_MAX_MILLIS).tryAcquire(longReads);
+        boolean hasTurn = checkedBytes > READ_SHORT_BYTES
+                && Deadline.inMillis(READ_TURN_MAX_MILLIS).tryAcquire(longReads);
         try {
             readPages(stored);
             var crc = new CRC32C();

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.log;
 
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.storage.RecoveryReports.QuarantineFiles;
 import io.keptlog.storage.file.DurableFiles;
@@ -20,13 +19,19 @@ import java.util.Objects;
  * deletes nothing from it by itself. Copies and names are on stable storage when a method returns; a crash leaves at most an unused copy.
  */
 public final class Quarantine {
+    /**
+     * Copies of torn tails in the quarantine. When it is full, partitions with a torn tail stay read-only until somebody makes space. What is
+     * moved to the quarantine instead of copied (unknown directories, segments, repaired partitions) needs no new space and is not counted.
+     */
+    private static final long QUARANTINE_COPIES_MAX_BYTES = 4L << 30;
+
     private final FileLayer files;
     private final Path dataDir;
     private final PartitionSpec spec;
     private final long copiesMaxBytes;
 
     Quarantine(FileLayer files, Path dataDir, PartitionSpec spec) {
-        this(files, dataDir, spec, Limits.QUARANTINE_COPIES_MAX_BYTES);
+        this(files, dataDir, spec, QUARANTINE_COPIES_MAX_BYTES);
     }
 
     /** @param copiesMaxBytes limit for all copies together */
@@ -49,7 +54,7 @@ public final class Quarantine {
         try (StoreFile in = files.open(source, FileLayer.Mode.READ)) {
             try (StoreFile out = files.open(target, FileLayer.Mode.CREATE_NEW);
                     Arena arena = Arena.ofConfined()) {
-                MemorySegment chunk = arena.allocate(Math.min(to - from, Limits.RECOVERY_READ_BYTES));
+                MemorySegment chunk = arena.allocate(Math.min(to - from, FrameScanner.RECOVERY_READ_BYTES));
                 for (long at = from; at < to; ) {
                     int read = in.read(chunk.asSlice(0, Math.min(chunk.byteSize(), to - at)), at);
                     if (read <= 0) {

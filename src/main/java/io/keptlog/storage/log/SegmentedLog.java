@@ -9,7 +9,6 @@ import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Fault;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.Offsets;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
@@ -49,6 +48,9 @@ import org.slf4j.LoggerFactory;
  * open log can become fenced and then closed, never open again.
  */
 final class SegmentedLog implements PartitionLog {
+    /** An fsync of this much spends its time on the data. Neither zeros in advance nor waiting for more writers pay off then. */
+    private static final int SYNC_LARGE_BYTES = 96 << 10;
+
     private static final Logger LOG = LoggerFactory.getLogger(SegmentedLog.class);
     private static final int READ_TRIES = 100;
     private static final int SYNCS_IN_AVERAGE = 16;
@@ -514,7 +516,7 @@ final class SegmentedLog implements PartitionLog {
     }
 
     boolean hasLargeSyncs() {
-        return bytesPerSync >= Limits.SYNC_LARGE_BYTES;
+        return bytesPerSync >= SYNC_LARGE_BYTES;
     }
 
     void wantZeroAhead() {

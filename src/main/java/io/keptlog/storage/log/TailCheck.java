@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.log;
 
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.RecoveryReport.Found;
 import io.keptlog.storage.file.FileLayer;
@@ -376,7 +375,7 @@ public final class TailCheck {
                     && missingBase < 0
                     && from.position() == SegmentHeader.FIRST_FRAME_POSITION
                     && kept.getFirst().firstFrame() == null;
-            return from.position() <= Limits.RECOVERY_READ_BYTES && !onlyCheckpointKnows
+            return from.position() <= FrameScanner.RECOVERY_READ_BYTES && !onlyCheckpointKnows
                     ? new ScanStart(before, SegmentHeader.FIRST_FRAME_POSITION, null, from.producers(), missingBase)
                     : new ScanStart(before, from.position(), from.end(), from.producers(), missingBase);
         }

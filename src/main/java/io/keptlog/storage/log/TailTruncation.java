@@ -2,7 +2,6 @@
 package io.keptlog.storage.log;
 
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.RecoveryReport.Action;
 import io.keptlog.domain.RecoveryReport.Found;
 import io.keptlog.storage.file.FileLayer;
@@ -176,7 +175,7 @@ final class TailTruncation {
         }
         try (StoreFile file = files.open(path, FileLayer.Mode.READ_WRITE);
                 Arena arena = Arena.ofConfined()) {
-            MemorySegment chunk = arena.allocate(Math.min(to - from, Limits.RECOVERY_READ_BYTES));
+            MemorySegment chunk = arena.allocate(Math.min(to - from, FrameScanner.RECOVERY_READ_BYTES));
             for (long at = from; at < to; at += chunk.byteSize()) {
                 MemorySegment part = chunk.asSlice(0, Math.min(chunk.byteSize(), to - at));
                 if (file.read(part, at) != part.byteSize()) {

@@ -2,7 +2,6 @@
 package io.keptlog.storage.sync;
 
 import io.keptlog.domain.Deadline;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.StoreObserver.SyncReason;
 import java.io.IOException;
 import java.util.ArrayDeque;
@@ -20,6 +19,15 @@ import org.jspecify.annotations.Nullable;
  * <p>Thread-safe. Fsyncs run on the threads of the {@link SyncPool}, or on the thread of a lone writer when the disk is fast.
  */
 public final class GroupCommit {
+    /** After an fsync that released this many writers, the next one waits for them to write again ... */
+    static final int SYNC_CROWD = 8;
+    /** ... at most this long. */
+    static final long SYNC_GATHER_MAX_NANOS = 1_000_000;
+    /** If the last fsync took no longer than this, a lone writer runs the next one on its own thread ... */
+    private static final long SYNC_QUICK_NANOS = 1_000_000;
+    /** ... unless its deadline is closer than this. */
+    private static final long SYNC_ON_CALLER_DEADLINE_NANOS = 1_000_000_000;
+
     /** The reasons for which somebody may wait. */
     private static final int URGENT =
             bit(SyncReason.ACK) | bit(SyncReason.BARRIER) | bit(SyncReason.SHUTDOWN) | bit(SyncReason.JOURNAL);
@@ -159,7 +167,7 @@ public final class GroupCommit {
                 && !inUrgentQueue
                 && waiters.size() == 1
                 && quick
-                && deadline.remainingNanos() >= Limits.SYNC_ON_CALLER_DEADLINE_NANOS
+                && deadline.remainingNanos() >= SYNC_ON_CALLER_DEADLINE_NANOS
                 && pool.beginsOnCaller();
     }
 
@@ -301,9 +309,9 @@ public final class GroupCommit {
             if (dirty) {
                 // A crowd that was just released writes again within about one fsync: waiting that long lets it share
                 // the next one.
-                boolean crowd = covered.size() >= Limits.SYNC_CROWD;
-                gatherNanos = crowd && !log.hasLargeSyncs() ? Math.min(nanos, Limits.SYNC_GATHER_MAX_NANOS) : 0;
-                quick = !crowd && nanos <= Limits.SYNC_QUICK_NANOS;
+                boolean crowd = covered.size() >= SYNC_CROWD;
+                gatherNanos = crowd && !log.hasLargeSyncs() ? Math.min(nanos, SYNC_GATHER_MAX_NANOS) : 0;
+                quick = !crowd && nanos <= SYNC_QUICK_NANOS;
             }
             if (!waiters.isEmpty()) {
                 addReason(reason);

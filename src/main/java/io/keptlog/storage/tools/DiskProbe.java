@@ -27,6 +27,13 @@ import org.jspecify.annotations.Nullable;
 
 /** Looks for signs that the disk of a data directory does not honour fsync. Reports what it finds and throws nothing. Not thread-safe. */
 public final class DiskProbe {
+    /** Less free space than this is reported: a busy topic writes a gigabyte in minutes. */
+    private static final long LITTLE_SPACE_BYTES = 1L << 30;
+    /** How long the disk probe writes and syncs. */
+    private static final int DISK_PROBE_MILLIS = 60;
+    /** No device that keeps its data without power completes a write and fsync in less time than this. */
+    private static final int SYNC_TOO_FAST_MICROS = 15;
+
     private static final Path MOUNTINFO = Path.of("/proc/self/mountinfo");
     private static final Path BLOCK_DEVICES = Path.of("/sys/dev/block");
     private static final Set<String> IN_MEMORY = Set.of("tmpfs", "ramfs");
@@ -144,7 +151,7 @@ public final class DiskProbe {
             MemorySegment page = arena.allocate(PAGE_BYTES);
             file.write(arena.allocate(FILE_BYTES), 0);
             file.syncData();
-            long end = System.nanoTime() + Limits.DISK_PROBE_MILLIS * 1_000_000L;
+            long end = System.nanoTime() + DISK_PROBE_MILLIS * 1_000_000L;
             while (samples < SAMPLES_MAX && (samples < SAMPLES_MIN || System.nanoTime() < end)) {
                 page.set(ValueLayout.JAVA_INT, 0, samples + 1);
                 long begin = System.nanoTime();
@@ -162,7 +169,7 @@ public final class DiskProbe {
     }
 
     static void aboutSync(SyncLatency sync, List<DiskWarning> warnings) {
-        if (sync.p50Nanos() < Limits.SYNC_TOO_FAST_MICROS * NANOS_PER_MICRO) {
+        if (sync.p50Nanos() < SYNC_TOO_FAST_MICROS * NANOS_PER_MICRO) {
             warnings.add(new DiskWarning(
                     Code.SYNC_TOO_FAST,
                     "A write with fsync takes " + sync.p50Nanos() / NANOS_PER_MICRO
@@ -199,7 +206,7 @@ public final class DiskProbe {
     private long free(List<DiskWarning> warnings) {
         try {
             long free = files.usableBytes(directory);
-            if (free < Limits.LITTLE_SPACE_BYTES) {
+            if (free < LITTLE_SPACE_BYTES) {
                 warnings.add(new DiskWarning(
                         Code.LITTLE_SPACE,
                         "Only " + (free >> 20)

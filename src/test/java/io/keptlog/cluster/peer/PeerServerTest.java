@@ -21,7 +21,6 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.DepthReport.KeptDepth;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.message.Slice.Gap;
@@ -213,7 +212,7 @@ class PeerServerTest {
     void strangersCannotKeepBrokersFromConnecting() throws IOException {
         start();
         var strangers = new ArrayList<Socket>();
-        for (int i = 0; i < 2 * Limits.PEER_CONNECTIONS_UNPROVEN_MAX; i++) {
+        for (int i = 0; i < 2 * PeerServer.PEER_CONNECTIONS_UNPROVEN_MAX; i++) {
             strangers.add(new Socket("127.0.0.1", server.port()));
         }
         client.catalogChanged(address, soon());

@@ -38,7 +38,7 @@ class BufferPoolTest {
         var small = new BufferPool(100_000);
         assertThat(kept(small, 24_000)).isEqualTo(100_000 / 24_576);
         assertThat(kept(small, 200_000)).isEqualTo(1);
-        assertThat(kept(pool, 1_000)).isEqualTo(Limits.POOLED_BUFFERS_PER_CLASS);
+        assertThat(kept(pool, 1_000)).isEqualTo(BufferPool.POOLED_BUFFERS_PER_CLASS);
         assertThat(kept(pool, LARGEST)).isEqualTo(Limits.POOLED_CLASS_BYTES / LARGEST);
     }
 

@@ -34,7 +34,7 @@ class BoundedRequestTest {
     void aLargeBodyThatTricklesIsGivenUpAfterItsGrace() throws IOException {
         InputStream in = body(SIZE, OF_BODY);
         assertThat(in.read(new byte[1000])).isEqualTo(1000);
-        pass(Duration.ofMillis(Limits.BODY_GRACE_MILLIS));
+        pass(Duration.ofMillis(BoundedRequest.BODY_GRACE_MILLIS));
         assertThat(in.read(new byte[1000])).as("within its grace").isEqualTo(1000);
         pass(Duration.ofSeconds(1));
         Refusal.expect(ErrorCode.REQUEST_TIMEOUT, () -> in.read(new byte[1000]));
@@ -54,15 +54,16 @@ class BoundedRequestTest {
     void aSmallBodyThatTricklesIsGivenUpAsWell() throws IOException {
         InputStream in = body(1000, OF_BODY);
         assertThat(in.read()).isZero();
-        pass(Duration.ofMillis(Limits.BODY_GRACE_MILLIS + 1));
+        pass(Duration.ofMillis(BoundedRequest.BODY_GRACE_MILLIS + 1));
         Refusal.expect(ErrorCode.REQUEST_TIMEOUT, in::read);
     }
 
     @Test
     void aBodyWithoutALoginHasADeadlineWhateverItsSpeed() throws IOException {
-        InputStream in = body(Limits.ANONYMOUS_BODY_MAX_BYTES, BoundedRequest.Bounds.ANONYMOUS);
-        pass(Duration.ofMillis(Limits.ANONYMOUS_BODY_MAX_MILLIS));
-        assertThat(in.readNBytes(Limits.ANONYMOUS_BODY_MAX_BYTES - 1)).hasSize(Limits.ANONYMOUS_BODY_MAX_BYTES - 1);
+        InputStream in = body(BoundedRequest.ANONYMOUS_BODY_MAX_BYTES, BoundedRequest.Bounds.ANONYMOUS);
+        pass(Duration.ofMillis(BoundedRequest.ANONYMOUS_BODY_MAX_MILLIS));
+        assertThat(in.readNBytes(BoundedRequest.ANONYMOUS_BODY_MAX_BYTES - 1))
+                .hasSize(BoundedRequest.ANONYMOUS_BODY_MAX_BYTES - 1);
         pass(Duration.ofMillis(1));
         Refusal.expect(ErrorCode.REQUEST_TIMEOUT, in::read);
     }

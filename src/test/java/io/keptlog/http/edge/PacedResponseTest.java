@@ -4,7 +4,6 @@ package io.keptlog.http.edge;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.keptlog.domain.Limits;
 import jakarta.servlet.ServletOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -28,7 +27,7 @@ class PacedResponseTest {
 
     @Test
     void aReplyThatIsTakenTooSlowlyBreaksOffAfterItsGrace() throws IOException {
-        OutputStream out = slowBy(Duration.ofMillis(Limits.REPLY_GRACE_MILLIS / 2));
+        OutputStream out = slowBy(Duration.ofMillis(PacedResponse.REPLY_GRACE_MILLIS / 2));
         out.write(new byte[1000]);
         out.write(new byte[1000]);
         assertThatThrownBy(() -> out.write(new byte[1000])).isInstanceOf(SocketTimeoutException.class);
@@ -38,16 +37,16 @@ class PacedResponseTest {
     void aReplyMayTakeAsLongAsItsClientIsFastEnough() throws IOException {
         OutputStream out = slowBy(Duration.ofSeconds(1));
         for (int i = 0; i < 100; i++) {
-            out.write(new byte[Limits.REPLY_MIN_BYTES_PER_SECOND]);
+            out.write(new byte[PacedResponse.REPLY_MIN_BYTES_PER_SECOND]);
         }
-        assertThat(response.getContentAsByteArray()).hasSize(100 * Limits.REPLY_MIN_BYTES_PER_SECOND);
+        assertThat(response.getContentAsByteArray()).hasSize(100 * PacedResponse.REPLY_MIN_BYTES_PER_SECOND);
     }
 
     @Test
     void aLongReplyHoldsItsTurnOnlyWhileItIsProduced() throws IOException {
         try (var paced = new PacedResponse(response, turns, nanos::get)) {
             OutputStream out = paced.getOutputStream();
-            out.write(new byte[Limits.REPLY_SHORT_BYTES]);
+            out.write(new byte[PacedResponse.REPLY_SHORT_BYTES]);
             assertThat(turns.availablePermits()).as("after a short reply").isOne();
             out.write(1);
             assertThat(turns.availablePermits())
@@ -76,7 +75,7 @@ class PacedResponseTest {
         };
         try (var paced = new PacedResponse(waiting, turns, nanos::get)) {
             OutputStream out = paced.getOutputStream();
-            out.write(new byte[Limits.REPLY_SHORT_BYTES + 1]);
+            out.write(new byte[PacedResponse.REPLY_SHORT_BYTES + 1]);
             assertThat(turns.availablePermits()).isZero();
             out.write(1);
         }

@@ -7,7 +7,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import io.keptlog.storage.frame.ProducerStates.ProducerVerdict;
 import java.math.BigInteger;
@@ -17,7 +16,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class ProducerStatesTest {
     private static final long NOW = 1_800_000_000_000_000L;
-    private static final long WEEK = Limits.PRODUCER_EXPIRY_SECONDS * 1_000_000L;
+    private static final long WEEK = ProducerStates.PRODUCER_EXPIRY_SECONDS * 1_000_000L;
 
     private final ProducerStates states = new ProducerStates();
 
@@ -144,13 +143,13 @@ class ProducerStatesTest {
 
     @Test
     void theLeastRecentProducerIsForgottenFirst() {
-        for (int i = 0; i <= Limits.PRODUCERS_PER_PARTITION_MAX; i++) {
+        for (int i = 0; i <= ProducerStates.PRODUCERS_PER_PARTITION_MAX; i++) {
             states.applied(new ProducerStamp(1 + i, 0, 0), 1, i, 3, NOW + i);
             if (i == 10) {
                 states.applied(new ProducerStamp(1, 0, 1), 1, 1_000_000, 3, NOW + i);
             }
         }
-        assertThat(states.list()).hasSize(Limits.PRODUCERS_PER_PARTITION_MAX);
+        assertThat(states.list()).hasSize(ProducerStates.PRODUCERS_PER_PARTITION_MAX);
         assertThat(states.decide(new ProducerStamp(1, 0, 0), 1, NOW).isDuplicate())
                 .as("wrote again, so it stayed")
                 .isTrue();

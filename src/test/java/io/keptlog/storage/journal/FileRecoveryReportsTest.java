@@ -3,7 +3,6 @@ package io.keptlog.storage.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.RecoveryReport.Action;
 import io.keptlog.domain.RecoveryReport.Found;
@@ -99,10 +98,10 @@ class FileRecoveryReportsTest {
     void ofTooManyReportsThoseGoFirstThatNobodyNeedsToLookAt() {
         open(reports -> {
             reports.add(report(Action.REFUSED, true, "first"));
-            for (int i = 0; i < Limits.RECOVERY_REPORTS_MAX; i++) {
+            for (int i = 0; i < FileRecoveryReports.RECOVERY_REPORTS_MAX; i++) {
                 reports.add(report(Action.REBUILT, false, "index " + i));
             }
-            assertThat(reports.list()).hasSize(Limits.RECOVERY_REPORTS_MAX);
+            assertThat(reports.list()).hasSize(FileRecoveryReports.RECOVERY_REPORTS_MAX);
             assertThat(reports.list().getFirst().detail()).isEqualTo("first");
             assertThat(reports.list().get(1).detail()).isEqualTo("index 1");
         });

@@ -2,7 +2,6 @@
 package io.keptlog.storage.journal;
 
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.StoreObserver;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.FaultyFiles;
@@ -27,7 +26,7 @@ final class JournalMachine implements AutoCloseable {
 
     long flushAgeMillis = 60_000;
     /** Of the catalog. */
-    long syncMaxMillis = Limits.JOURNAL_SYNC_MAX_MILLIS;
+    long syncMaxMillis = Journal.JOURNAL_SYNC_MAX_MILLIS;
 
     SimulatedFiles disk;
     FaultyFiles files;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.journal;
 
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.StoreObserver;
 import io.keptlog.storage.RecoveryReports;
 import io.keptlog.storage.file.DataDirectory;
@@ -30,7 +29,7 @@ public final class SmallJournals {
                 reports,
                 environment,
                 FileCatalog.settings(data).withCompactBytes(CATALOG_COMPACT_BYTES),
-                Limits.JOURNAL_SYNC_MAX_MILLIS);
+                Journal.JOURNAL_SYNC_MAX_MILLIS);
     }
 
     public FileOffsetStore offsets(DataDirectory data, RecoveryReports reports, long flushAgeMillis) {

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.keptlog.domain.Deadline;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.StoreObserver;
 import io.keptlog.domain.StoreObserver.SyncReason;
 import io.keptlog.storage.sync.GroupCommit.Outcome;
@@ -250,10 +249,10 @@ class GroupCommitTest {
         Future<Outcome> single = waitFor(1);
         until(() -> log.started.get() == 1);
         List<Future<Outcome>> crowd = new ArrayList<>();
-        for (int i = 0; i < Limits.SYNC_CROWD; i++) {
+        for (int i = 0; i < GroupCommit.SYNC_CROWD; i++) {
             crowd.add(waitFor(log.end.incrementAndGet()));
         }
-        until(() -> groupCommit.snapshot().waiting() == Limits.SYNC_CROWD);
+        until(() -> groupCommit.snapshot().waiting() == GroupCommit.SYNC_CROWD);
         log.gate.release(1);
         assertThat(single.get()).isEqualTo(Outcome.SYNCED);
         assertThat(groupCommit.snapshot().gatherNanos()).isZero();
@@ -261,7 +260,7 @@ class GroupCommitTest {
         for (Future<Outcome> writer : crowd) {
             assertThat(writer.get()).isEqualTo(Outcome.SYNCED);
         }
-        assertThat(groupCommit.snapshot().gatherNanos()).isBetween(1L, Limits.SYNC_GATHER_MAX_NANOS);
+        assertThat(groupCommit.snapshot().gatherNanos()).isBetween(1L, GroupCommit.SYNC_GATHER_MAX_NANOS);
         assertThat(groupCommit.snapshot().quick()).isFalse();
         log.gate.release(1);
         assertThat(waitFor(log.end.incrementAndGet()).get()).isEqualTo(Outcome.SYNCED);
