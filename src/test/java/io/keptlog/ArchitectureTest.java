@@ -136,6 +136,17 @@ class ArchitectureTest {
     }
 
     @Test
+    void thePackagesOfTheCommandLineHaveNoCycles() {
+        holds(slices().matching("io.keptlog.cli.(*)..").should().beFreeOfCycles());
+        holds(noClasses()
+                .that()
+                .resideInAPackage("io.keptlog.cli.*")
+                .should()
+                .dependOnClassesThat()
+                .resideInAPackage("io.keptlog.cli"));
+    }
+
+    @Test
     void springStaysInItsRooms() {
         holds(noClasses()
                 .that()

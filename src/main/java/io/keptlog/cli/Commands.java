@@ -1,8 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli;
 
-import io.keptlog.cli.ServerClient.ServerRefused;
-import io.keptlog.cli.SharedOptions.ServerCommand;
+import io.keptlog.cli.admin.ExplainCommand;
+import io.keptlog.cli.admin.HealthCommand;
+import io.keptlog.cli.admin.ProfileCommand;
+import io.keptlog.cli.admin.RecoveryCommand;
+import io.keptlog.cli.admin.StreamCommand;
+import io.keptlog.cli.admin.TokenCommand;
+import io.keptlog.cli.admin.TopicCommand;
+import io.keptlog.cli.admin.UserCommand;
+import io.keptlog.cli.bench.BenchCommand;
+import io.keptlog.cli.client.ServerCommand;
+import io.keptlog.cli.client.ServerRefused;
+import io.keptlog.cli.consume.ConsumeCommand;
+import io.keptlog.cli.consume.OffsetCommand;
+import io.keptlog.cli.consume.TailCommand;
+import io.keptlog.cli.launch.DevClusterCommand;
+import io.keptlog.cli.launch.DrillCommand;
+import io.keptlog.cli.offline.DumpCommand;
+import io.keptlog.cli.offline.RepairCommand;
+import io.keptlog.cli.offline.ResetPasswordCommand;
+import io.keptlog.cli.offline.VerifyCommand;
+import io.keptlog.cli.produce.ProduceCommand;
+import io.keptlog.cli.terminal.Impossible;
+import io.keptlog.cli.terminal.Misuse;
+import io.keptlog.cli.terminal.Output;
+import io.keptlog.cli.terminal.PasswordPrompt;
+import io.keptlog.cli.terminal.StandardOutput;
+import io.keptlog.cli.terminal.StopSignal;
 import io.keptlog.domain.Shutdown;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -240,10 +265,10 @@ public final class Commands {
             // The command knows more than the server, such as the number of a line in its file.
             Output.error(error.put("reason", reason), reason);
         } else {
-            Output.error(failure instanceof ServerCommand.Misuse ? Output.MISUSED : Output.FAILED, reason, advice);
+            Output.error(failure instanceof Misuse ? Output.MISUSED : Output.FAILED, reason, advice);
         }
         return failure instanceof ServerRefused
-                        || failure instanceof ServerCommand.Impossible
+                        || failure instanceof Impossible
                         || failure instanceof UncheckedIOException
                 ? ServerCommand.REFUSED
                 : ServerCommand.NO_ANSWER;

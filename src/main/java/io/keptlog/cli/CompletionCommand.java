@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli;
 
-import io.keptlog.cli.SharedOptions.ServerOptions;
+import io.keptlog.cli.client.Profiles;
+import io.keptlog.cli.client.ServerClient;
+import io.keptlog.cli.client.ServerOptions;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** The commands of the jar: a class for each, SharedOptions for the options that several have, ServerClient for their requests. */
+/** The commands of the jar. {@link io.keptlog.cli.Commands} lists them; each package below has the commands for one task, or what they share. */
 @NullMarked
 package io.keptlog.cli;
 

@@ -5,6 +5,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
 import com.sun.net.httpserver.HttpServer;
+import io.keptlog.cli.admin.HealthCommand;
+import io.keptlog.cli.bench.Measurement;
+import io.keptlog.cli.bench.Plan;
+import io.keptlog.cli.bench.Tally;
+import io.keptlog.cli.bench.Workload;
+import io.keptlog.cli.launch.DrillCommand;
+import io.keptlog.cli.offline.DumpCommand;
+import io.keptlog.cli.offline.RepairCommand;
+import io.keptlog.cli.offline.VerifyCommand;
+import io.keptlog.cli.terminal.Output;
+import io.keptlog.cli.terminal.Time;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -111,15 +122,15 @@ class CommandsTest {
 
     @Test
     void aTimeHasAUnitOrIsInSeconds() {
-        assertThat(Stream.of("90", "90s", "1.5m", "90000ms").map(new SharedOptions.Time()::convert))
+        assertThat(Stream.of("90", "90s", "1.5m", "90000ms").map(new Time()::convert))
                 .containsOnly(Duration.ofSeconds(90));
         assertThat(told("produce", "s", "t", "--retry-for", "soon")).contains("'soon' is not a time such as");
     }
 
     @Test
     void noOptionBeforeASubcommandIsIgnored(@TempDir Path directory) throws IOException {
-        var plan = new BenchLoad.Plan(BenchLoad.Workload.POLL, "persisted", "none", 1, 1, 1, 1, 0);
-        String result = Output.json(BenchReport.Measurement.of(plan, new BenchLoad.Tally(), 1));
+        var plan = new Plan(Workload.POLL, "persisted", "none", 1, 1, 1, 1, 0);
+        String result = Output.json(Measurement.of(plan, new Tally(), 1));
         String file = Files.writeString(directory.resolve("result"), result).toString();
         PrintStream before = System.out;
         var caught = new ByteArrayOutputStream();

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli.admin;
+
+import io.keptlog.cli.client.ServerClient;
+import io.keptlog.cli.client.ServerCommand;
+import io.keptlog.cli.client.ServerOptions;
+import io.keptlog.cli.terminal.Misuse;
+import io.keptlog.cli.terminal.Output;
+import io.keptlog.cli.terminal.OutputOption;
+import io.keptlog.cli.terminal.Table;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
+
+@Command(
+        name = "token",
+        description = "Creates, lists and deletes your personal access tokens.",
+        footer = ServerCommand.EXIT_CODES,
+        synopsisSubcommandLabel = "(create | list | delete)")
+public final class TokenCommand {
+    private static final int DAYS_MAX = 36_500;
+    private static final Table TOKENS = new Table("NAME", "EXPIRES");
+
+    @Command(
+            description = "Creates a token and prints it. The server does not show it again.",
+            footer = "Example: keptlog token create laptop > ~/.keptlog-token")
+    void create(
+            @Mixin ServerOptions server,
+            @Mixin OutputOption output,
+            @Parameters(paramLabel = "NAME", description = "Name of the new token.") String name,
+            @Option(
+                            names = "--days",
+                            paramLabel = "N",
+                            description = "Lifetime in days. Default: 0, which never expires.")
+                    int days)
+            throws IOException, InterruptedException {
+        if (days < 0 || days > DAYS_MAX) {
+            throw new Misuse("--days must be between 0 (never expires) and " + DAYS_MAX + ".");
+        }
+        try (ServerClient client = server.connect()) {
+            JsonNode created = client.json(
+                    "POST", "/personal-access-tokens", Map.of("name", name, "expiry", TimeUnit.DAYS.toMicros(days)));
+            output.print(created, created.path("token").asString());
+        }
+    }
+
+    @Command(aliases = "ls", description = "Lists your tokens.")
+    void list(@Mixin ServerOptions server, @Mixin OutputOption output) throws IOException {
+        try (ServerClient client = server.connect()) {
+            output.print(client.get("/personal-access-tokens"), TOKENS, TokenCommand::row);
+        }
+    }
+
+    private static List<String> row(JsonNode token) {
+        JsonNode expiry = token.path("expiry_at");
+        return List.of(token.path("name").asString(), expiry.isNumber() ? Output.time(expiry) : "never");
+    }
+
+    @Command(description = "Deletes a token. Its sessions end.")
+    void delete(
+            @Mixin ServerOptions server,
+            @Mixin OutputOption output,
+            @Parameters(paramLabel = "TOKEN", description = "Name of the token.") String name)
+            throws IOException, InterruptedException {
+        try (ServerClient client = server.connect()) {
+            client.delete(ServerClient.path("personal-access-tokens", name));
+            output.printDone("deleted", name, "Deleted token " + name + ".");
+        }
+    }
+}

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli.client;
+
+import java.io.IOException;
+import java.net.HttpURLConnection;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+import tools.jackson.databind.JsonNode;
+
+/** A consumer or a consumer group, and its stored offsets. A command takes it as an argument group. */
+public final class ConsumerName {
+    @Option(names = "--consumer", paramLabel = "NAME", description = "Name or ID of the consumer.")
+    private @Nullable String consumer;
+
+    @Option(names = "--group", paramLabel = "NAME", description = "Name or ID of a consumer group.")
+    private @Nullable String group;
+
+    public String id() {
+        return group != null ? group : String.valueOf(consumer);
+    }
+
+    /** A consumer and a group can have the same name, but each has its own offsets. */
+    public void warnIfAlsoAGroup(ServerClient client, TopicName topic) throws IOException {
+        if (group != null) {
+            return;
+        }
+        try {
+            client.get(topic.path() + ServerClient.path("consumer-groups", id()));
+            System.err.println(
+                    "Note: there is also a group " + id() + ", with its own offsets. To choose it, use --group.");
+        } catch (ServerRefused e) {
+            // There is no such group, or this user may not see it.
+            if (e.status() != HttpURLConnection.HTTP_NOT_FOUND && e.status() != HttpURLConnection.HTTP_FORBIDDEN) {
+                throw e;
+            }
+        }
+    }
+
+    private String kind() {
+        return group == null ? "consumer" : "consumer_group";
+    }
+
+    private String query(int partition) {
+        return "?consumer_kind=" + kind() + "&partition_id=" + partition;
+    }
+
+    public JsonNode offset(ServerClient client, TopicName topic, int partition) throws IOException {
+        return client.get(
+                topic.path() + "/consumer-offsets" + query(partition) + "&consumer_id=" + ServerClient.encoded(id()));
+    }
+
+    /** @param context the incarnation of the partition to which the offset belongs; null for the present one */
+    public void store(ServerClient client, TopicName topic, int partition, long offset, @Nullable JsonNode context)
+            throws IOException, InterruptedException {
+        Map<String, @Nullable Object> body = new LinkedHashMap<>();
+        body.put("consumer_id", id());
+        body.put("consumer_kind", kind());
+        body.put("partition_id", partition);
+        body.put("offset", offset);
+        body.put("context", context);
+        client.json("PUT", topic.path() + "/consumer-offsets", body);
+    }
+
+    public void deleteOffset(ServerClient client, TopicName topic, int partition)
+            throws IOException, InterruptedException {
+        client.delete(topic.path() + ServerClient.path("consumer-offsets", id()) + query(partition));
+    }
+}

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli.consume;
+
+import io.keptlog.cli.client.Backoff;
+import io.keptlog.cli.client.ServerRefused;
+import io.keptlog.cli.terminal.Impossible;
+import io.keptlog.cli.terminal.Output;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletionService;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorCompletionService;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+
+/** Keeps a command reading through restarts and failovers. Each partition has a thread, so none waits for another. Thread-safe. */
+final class Follower {
+    /** Each long poll takes a connection. */
+    static final int CONNECTIONS_MAX = 64;
+
+    static final long WAIT_MILLIS = 20_000;
+
+    private volatile boolean hasAnswered;
+    /** The requests that are being retried. An outage lasts while there are any. */
+    private int failing;
+
+    interface Request<T> {
+        /** A retry should not wait for messages, so that the end of the outage is reported at once. */
+        T send(boolean isRetry) throws IOException, InterruptedException;
+    }
+
+    /** Retries for as long as the server is busy or not reachable, unless it has never answered: then its address is probably wrong. */
+    <T> T retried(Request<T> request) throws IOException, InterruptedException {
+        var backoff = new Backoff();
+        for (boolean isRetry = false; ; isRetry = true) {
+            try {
+                T reply = request.send(isRetry);
+                hasAnswered = true;
+                if (isRetry) {
+                    recovered();
+                }
+                return reply;
+            } catch (Impossible e) {
+                throw e;
+            } catch (IOException e) {
+                if (Thread.interrupted()) {
+                    throw new InterruptedException();
+                }
+                if (e instanceof ServerRefused refused ? !refused.isTransient() : !hasAnswered) {
+                    throw e;
+                }
+                hasAnswered = true;
+                if (!isRetry) {
+                    failed(e);
+                }
+                backoff.pause(e instanceof ServerRefused refused ? refused.retryAfterMillis() : 0);
+            }
+        }
+    }
+
+    private synchronized void failed(IOException why) {
+        if (failing++ == 0) {
+            System.err.println(Output.reason(why).replaceFirst("\\.?$", ".") + " Retrying until it works.");
+        }
+    }
+
+    private synchronized void recovered() {
+        if (--failing == 0) {
+            System.err.println("Reading again.");
+        }
+    }
+
+    /**
+     * Runs the tasks until one returns true or fails, or until all have returned false.
+     *
+     * @param damageWaits whether a damaged partition fails the command only after the others have ended
+     */
+    static void runAll(List<Callable<Boolean>> partitions, boolean damageWaits)
+            throws IOException, InterruptedException {
+        try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            CompletionService<Boolean> ended = new ExecutorCompletionService<>(threads);
+            partitions.forEach(ended::submit);
+            try {
+                awaitAll(ended, partitions.size(), damageWaits);
+            } finally {
+                threads.shutdownNow();
+            }
+        }
+    }
+
+    private static void awaitAll(CompletionService<Boolean> ended, int partitions, boolean damageWaits)
+            throws IOException, InterruptedException {
+        ServerRefused damage = null;
+        boolean enough = false;
+        for (int i = 0; i < partitions && !enough; i++) {
+            try {
+                enough = ended.take().get();
+            } catch (ExecutionException e) {
+                if (damageWaits && e.getCause() instanceof ServerRefused refused && refused.isDamage()) {
+                    damage = refused;
+                } else if (e.getCause() instanceof IOException failure) {
+                    throw failure;
+                } else {
+                    throw e.getCause() instanceof RuntimeException failure ? failure : new IllegalStateException(e);
+                }
+            }
+        }
+        if (damage != null) {
+            throw damage;
+        }
+    }
+}

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli.offline;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import picocli.CommandLine.Option;
+
+/** The data directory of commands that work on files. */
+final class DataDirOption {
+    @Option(
+            names = "--data-dir",
+            paramLabel = "DIR",
+            description = "Data directory of the server. Default: KEPTLOG_DATA_DIR, else ./data.")
+    Path directory = defaultDirectory(System.getenv());
+
+    /** Refuses root in the directory of another user, whose server could not read the files that root creates. */
+    void requireOwner() throws IOException {
+        String owner = Files.getOwner(directory.resolve("format")).getName();
+        if ("root".equals(System.getProperty("user.name")) && !owner.equals("root")) {
+            throw new IOException(directory + " belongs to user " + owner
+                    + ", who could not read files created by root. Run the command as that user.");
+        }
+    }
+
+    static Path defaultDirectory(Map<String, String> environment) {
+        return Path.of(environment.getOrDefault("KEPTLOG_DATA_DIR", "./data"));
+    }
+}

@@ -1,0 +1,369 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli.produce;
+
+import io.keptlog.cli.client.Acks;
+import io.keptlog.cli.client.Answer;
+import io.keptlog.cli.client.ServerClient;
+import io.keptlog.cli.client.ServerCommand;
+import io.keptlog.cli.client.ServerRefused;
+import io.keptlog.cli.client.TopicName;
+import io.keptlog.cli.client.UserHeaders;
+import io.keptlog.cli.terminal.Impossible;
+import io.keptlog.cli.terminal.Misuse;
+import io.keptlog.cli.terminal.Output;
+import io.keptlog.cli.terminal.OutputOption;
+import io.keptlog.cli.terminal.Progress;
+import io.keptlog.cli.terminal.StopSignal;
+import io.keptlog.cli.terminal.Terminal;
+import io.keptlog.cli.terminal.Time;
+import io.keptlog.domain.Limits;
+import io.keptlog.domain.Offsets;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.net.HttpURLConnection;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
+
+@Command(
+        name = "produce",
+        description =
+                "Sends each line of standard input or of files as one message, byte for byte. Retries unacknowledged"
+                        + " requests without creating duplicates, then prints a summary, also after Ctrl-C.",
+        footer = ServerCommand.EXIT_CODES)
+public final class ProduceCommand extends ServerCommand {
+    private static final String PRINTABLE = "[\\x21-\\x7e]([\\x20-\\x7e]*[\\x21-\\x7e])?";
+    /** Base64 adds a third, which stays below the server's default limit of 2 MB for a request. */
+    private static final int JSON_BATCH_BYTES = 1 << 20;
+
+    @Mixin
+    private final TopicName topic = new TopicName();
+
+    @Parameters(index = "2..*", paramLabel = "FILE", description = "Files to send. Default: standard input.")
+    private List<Path> files = List.of();
+
+    @Option(
+            names = "--partition",
+            paramLabel = "N",
+            description = "Partition for all messages. Default: one chosen at random.")
+    private @Nullable Integer partition;
+
+    @Option(
+            names = "--key",
+            paramLabel = "KEY",
+            description = "Choose the partition by this key; the same key always leads to the same partition.")
+    private @Nullable String key;
+
+    @Option(
+            names = {"-H", "--header"},
+            paramLabel = "NAME=VALUE",
+            converter = UserHeaders.Parser.class,
+            description =
+                    "A header for every message; can be repeated, also with the same name. Messages with headers must not be empty.")
+    private List<UserHeaders.Header> userHeaders = new ArrayList<>();
+
+    @Option(
+            names = "--whole",
+            description = "Send each file, or all of standard input, as one message instead of each line.")
+    private boolean whole;
+
+    @Option(
+            names = "--ack",
+            paramLabel = "MODE",
+            completionCandidates = Acks.class,
+            defaultValue = "replicated",
+            description = "replicated: wait until the messages are as durable as the topic requires. none: do not wait."
+                    + " Default: ${DEFAULT-VALUE}.")
+    private String ack = "replicated";
+
+    @Option(names = "--persisted", description = "Wait for fsync even if the topic does not require it.")
+    private boolean persisted;
+
+    @Option(
+            names = "--retry-for",
+            paramLabel = "TIME",
+            converter = Time.class,
+            defaultValue = "30s",
+            description = "How long to retry a request while the server is busy or not reachable. Default:"
+                    + " ${DEFAULT-VALUE}.")
+    private Duration retryFor = Duration.ZERO;
+
+    @Mixin
+    private final OutputOption output = new OutputOption();
+
+    private long baseOffset = -1;
+    private JsonNode last = Answer.NOTHING;
+    private long confirmed;
+    private boolean summarized;
+    private volatile boolean sending;
+
+    @Override
+    protected void run(ServerClient client) throws IOException, InterruptedException {
+        if (files.equals(List.of(Path.of("-")))) {
+            files = List.of();
+        }
+        if (!ack.equals("replicated") && !ack.equals("none")) {
+            throw nothingSent("--ack must be replicated or none. To wait for fsync, use --persisted");
+        }
+        if (persisted && ack.equals("none")) {
+            throw nothingSent("use either --persisted or --ack none, not both");
+        }
+        if (partition != null && key != null) {
+            throw nothingSent("use either --partition or --key, not both");
+        }
+        if (key != null && !key.matches(PRINTABLE)) {
+            throw nothingSent("--key must be printable ASCII without spaces at its ends");
+        }
+        for (Path file : files) {
+            if (!Files.isRegularFile(file) || !Files.isReadable(file)) {
+                throw nothingSent("can't read the file " + file
+                        + ". To send text, pipe it in: echo hello | keptlog produce STREAM TOPIC");
+            }
+        }
+        var producer = new Producer(
+                client,
+                topic.path() + "/messages?ack=" + ServerClient.encoded(ack),
+                headers(client),
+                retryFor.toNanos());
+        StopSignal stop = StopSignal.running(() -> {
+            if (Terminal.isAt(Terminal.ERROR)) {
+                // Ends the line of the progress bar.
+                System.err.println();
+            }
+            printSummary();
+        });
+        try (stop) {
+            sendWithProgress(producer);
+            printSummary();
+        }
+    }
+
+    private void sendWithProgress(Producer producer) throws IOException, InterruptedException {
+        try (var bar = new Progress("produce")) {
+            if (!files.isEmpty() || !Terminal.isAt(Terminal.INPUT)) {
+                bar.begins(totalBytes());
+            }
+            sendAll(producer, bar);
+        } catch (IOException | UncheckedIOException e) {
+            if (output.isJson()) {
+                System.out.println(Output.json(Map.of("messages", producer.sent())));
+            } else {
+                System.err.println("Not all messages were sent. Stored: " + producer.sent() + ".");
+            }
+            throw e;
+        }
+    }
+
+    /** Prints it once, although Ctrl-C in a pipeline also ends the input. */
+    private synchronized void printSummary() {
+        if (!summarized) {
+            summarized = true;
+            if (sending) {
+                System.err.println("Stopped during a request. Its messages may be stored, but are not counted.");
+            }
+            System.out.println(output.isJson() ? asJson(confirmed) : summary(confirmed));
+        }
+    }
+
+    private static Misuse nothingSent(String why) {
+        return new Misuse("Nothing was sent: " + why);
+    }
+
+    private Map<String, String> headers(ServerClient client) throws IOException, InterruptedException {
+        Map<String, String> headers = new HashMap<>();
+        String plain = whole ? "application/octet-stream" : "application/x-ndjson";
+        headers.put("Content-Type", userHeaders.isEmpty() ? plain : "application/json");
+        if (persisted) {
+            headers.put("Keptlog-Durability", "persisted");
+        }
+        if (key != null) {
+            headers.put("Keptlog-Key", key);
+        } else if (partition != null) {
+            headers.put("Keptlog-Partition", partition.toString());
+        } else {
+            headers.putAll(anyPartition(client));
+        }
+        return headers;
+    }
+
+    private Map<String, String> anyPartition(ServerClient client) throws IOException, InterruptedException {
+        try {
+            int count = ProducerRetry.retried(retryFor.toNanos(), () -> topic.partitionCount(client));
+            if (count == 0) {
+                throw new Impossible("Topic " + topic + " has no partitions. " + TopicName.NO_PARTITIONS);
+            }
+            return Map.of(
+                    "Keptlog-Partition",
+                    Integer.toString(ThreadLocalRandom.current().nextInt(count)));
+        } catch (ServerRefused e) {
+            if (e.status() != HttpURLConnection.HTTP_FORBIDDEN) {
+                throw e;
+            }
+            // A user who may only send cannot count the partitions.
+            return Map.of("Keptlog-Key", UUID.randomUUID().toString());
+        }
+    }
+
+    /** −1 when the size is not known, as for a pipe. */
+    private long totalBytes() throws IOException {
+        long total = 0;
+        for (Path file : files) {
+            total += Files.size(file);
+        }
+        return files.isEmpty() ? -1 : total;
+    }
+
+    private void sendAll(Producer producer, Progress bar) throws IOException, InterruptedException {
+        if (files.isEmpty()) {
+            sendInput(producer, System.in, "the input", bar);
+        }
+        for (Path file : files) {
+            try (InputStream in = input(file.toString(), () -> Files.newInputStream(file))) {
+                sendInput(producer, in, file.toString(), bar);
+            }
+        }
+    }
+
+    private void sendInput(Producer producer, InputStream in, String source, Progress bar)
+            throws IOException, InterruptedException {
+        if (!whole) {
+            sendLines(producer, in, source, bar);
+            return;
+        }
+        byte[] all = input(source, () -> in.readNBytes(Limits.PAYLOAD_MAX_BYTES + 1));
+        if (all.length > Limits.PAYLOAD_MAX_BYTES) {
+            throw new Impossible("A message can have at most " + Output.size(Limits.PAYLOAD_MAX_BYTES) + ", but "
+                    + source + " is larger.");
+        }
+        send(producer, userHeaders.isEmpty() ? all : withHeaders(producer, List.of(all)), 1);
+        bar.advanced(all.length);
+    }
+
+    private void sendLines(Producer producer, InputStream in, String source, Progress bar)
+            throws IOException, InterruptedException {
+        long before = producer.sent();
+        var chunks = new LineChunks(in, Limits.PAYLOAD_MAX_BYTES);
+        Supplier<String> line = () -> (producer.sent() - before + 1) + " of " + source;
+        Supplier<LineChunks.Chunk> next = () -> input("line " + line.get(), chunks::next);
+        try {
+            for (var chunk = next.get(); chunk.lines() > 0; chunk = next.get()) {
+                if (userHeaders.isEmpty()) {
+                    send(producer, chunk.bytes(), chunk.lines());
+                } else if (!sendWithHeaders(producer, chunk.bytes())) {
+                    throw new Impossible("Line " + line.get() + " is empty, which a message with headers must not be.");
+                }
+                bar.advanced(chunk.bytes().length);
+            }
+        } catch (ServerRefused e) {
+            String problem = e.problemOfALine();
+            if (problem == null) {
+                throw e;
+            }
+            throw new UncheckedIOException("Line " + line.get() + " was refused. " + problem, e);
+        }
+    }
+
+    /** Headers make each line longer, so one chunk can need many requests. Stops at an empty line and returns false. */
+    private boolean sendWithHeaders(Producer producer, byte[] lines) throws IOException, InterruptedException {
+        int overhead = withHeaders(producer, List.of(new byte[0])).length;
+        List<byte[]> batch = new ArrayList<>();
+        int batchBegin = 0;
+        int begin = 0;
+        while (begin < lines.length && lines[begin] != '\n') {
+            int end = begin;
+            while (end < lines.length && lines[end] != '\n') {
+                end++;
+            }
+            if (!batch.isEmpty() && end - batchBegin + (batch.size() + 1) * overhead > JSON_BATCH_BYTES) {
+                send(producer, withHeaders(producer, batch), batch.size());
+                batch.clear();
+                batchBegin = begin;
+            }
+            batch.add(Arrays.copyOfRange(lines, begin, end));
+            begin = end + 1;
+        }
+        if (!batch.isEmpty()) {
+            send(producer, withHeaders(producer, batch), batch.size());
+        }
+        return begin >= lines.length;
+    }
+
+    /** Only a JSON body can have headers. */
+    private byte[] withHeaders(Producer producer, List<byte[]> payloads) {
+        JsonNode headers = UserHeaders.of(userHeaders);
+        return Output.JSON.writeValueAsBytes(Map.of(
+                "partitioning",
+                producer.partitioning(),
+                "messages",
+                payloads.stream()
+                        .map(one -> Map.of("payload", one, "user_headers", headers))
+                        .toList()));
+    }
+
+    private interface Read<T> {
+        T run() throws IOException;
+    }
+
+    /** Runs a read of the input, so that its failure is not taken for a failure of the connection. */
+    private static <T> T input(String what, Read<T> read) {
+        try {
+            return read.run();
+        } catch (IOException e) {
+            throw new UncheckedIOException("Can't read " + what + ": " + e.getMessage(), e);
+        }
+    }
+
+    private void send(Producer producer, byte[] body, long messages) throws IOException, InterruptedException {
+        sending = true;
+        JsonNode confirmation = producer.send(body, messages);
+        synchronized (this) {
+            sending = false;
+            confirmed = producer.sent();
+            last = confirmation;
+            if (baseOffset < 0) {
+                baseOffset = last.path("base_offset").asLong(-1);
+            }
+        }
+    }
+
+    private String summary(long messages) {
+        if (last.isEmpty()) {
+            return Output.count(messages, "message") + " sent to " + topic
+                    + (messages == 0 ? "" : ", not acknowledged");
+        }
+        return Output.count(messages, "message") + " stored in " + topic + " partition "
+                + last.path("partition_id").asString()
+                + ", " + Offsets.text(baseOffset, last.path("end_offset").asLong()) + ": "
+                + last.path("durability").asString() + ", in "
+                + last.path("stored_in").asString().replace('_', ' ') + ", copies: "
+                + last.path("copies").asString();
+    }
+
+    private String asJson(long messages) {
+        Map<String, Object> told = new LinkedHashMap<>();
+        told.put("messages", messages);
+        if (!last.isEmpty()) {
+            told.put("base_offset", baseOffset);
+            for (String member : List.of("end_offset", "partition_id", "durability", "stored_in", "copies", "epoch")) {
+                told.put(member, last.path(member));
+            }
+        }
+        return Output.JSON.writeValueAsString(told);
+    }
+}

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli.produce;
+
+import io.keptlog.cli.client.ServerClient;
+import io.keptlog.cli.client.ServerRefused;
+import java.io.IOException;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.ThreadLocalRandom;
+import tools.jackson.databind.JsonNode;
+
+/**
+ * An idempotent producer for one partition. Every request contains the producer ID and the sequence number of its first message, so the
+ * server recognizes a request that it has already stored. For one thread.
+ */
+final class Producer {
+    private final ServerClient client;
+    private final String path;
+    private final Map<String, String> headers;
+    private final long retryNanos;
+    private final String id = Long.toString(ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE));
+    private long sent;
+
+    /**
+     * @param path of the topic's messages, with the query
+     * @param headers of every request
+     */
+    Producer(ServerClient client, String path, Map<String, String> headers, long retryNanos) {
+        this.client = client;
+        this.path = path;
+        this.headers = headers;
+        this.retryNanos = retryNanos;
+    }
+
+    /**
+     * Sends the messages in the body and retries until they are acknowledged or the time for retries is over.
+     *
+     * @return the confirmation; an empty object with ack=none
+     * @throws ServerRefused the messages are not stored, except for {@link ServerRefused#storedLines}
+     * @throws IOException there was no response, so the messages may be stored
+     */
+    JsonNode send(byte[] body, long messages) throws IOException, InterruptedException {
+        Map<String, String> all = new HashMap<>(headers);
+        all.put("Keptlog-Producer-Id", id);
+        all.put("Keptlog-Producer-Epoch", "0");
+        all.put("Keptlog-Producer-Sequence", Long.toString(sent));
+        try {
+            JsonNode reply = ProducerRetry.retried(
+                    retryNanos, () -> client.send("POST", path, BodyPublishers.ofByteArray(body), all)
+                            .json());
+            sent += messages;
+            return reply.path("confirmations").path(0);
+        } catch (ServerRefused e) {
+            sent += e.storedLines();
+            throw e;
+        }
+    }
+
+    /** The partition or key of the request headers, as a JSON body names it. */
+    Map<String, Object> partitioning() {
+        String key = headers.get("Keptlog-Key");
+        if (key != null) {
+            return Map.of("kind", "messages_key", "value", key.getBytes(StandardCharsets.US_ASCII));
+        }
+        int id = Integer.parseInt(String.valueOf(headers.get("Keptlog-Partition")));
+        return Map.of(
+                "kind",
+                "partition_id",
+                "value",
+                ByteBuffer.allocate(Integer.BYTES)
+                        .order(ByteOrder.LITTLE_ENDIAN)
+                        .putInt(id)
+                        .array());
+    }
+
+    /** The number of stored messages. */
+    long sent() {
+        return sent;
+    }
+}
