@@ -63,7 +63,7 @@ class DocumentedBlocksTest {
             new Line(
                     "docs/api.md",
                     "target/contract/venv/bin/openapi-generator-cli generate -g java",
-                    "bench/contract.sh",
+                    "checks/contract.sh",
                     ""),
             new Line(
                     "docs/operating.md",
@@ -94,7 +94,7 @@ class DocumentedBlocksTest {
             new Line(
                     "docs/cluster.md",
                     "cp -r /var/lib/zookeeper/version-2",
-                    "bench/runbooks.py",
+                    "checks/runbooks.py",
                     "with the directories of its own machines"),
             new Line(
                     "docs/cluster.md",

@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 import tools.jackson.databind.JsonNode;
 
 /**
- * Makes a compatibility set with the jar of any build: {@code bench/compatibility-set.sh JAR NAME}. See src/test/resources/compatibility/README.md.
+ * Makes a compatibility set with the jar of any build: {@code checks/compatibility-set.sh JAR NAME}. See src/test/resources/compatibility/README.md.
  */
 public final class CompatibilitySetMaker {
     /** Replicated messages stay unsynced, so that a damaged end counts as what a crash leaves. */
@@ -43,7 +43,7 @@ public final class CompatibilitySetMaker {
 
     public static void main(String[] arguments) throws Exception {
         if (arguments.length != 2) {
-            System.err.println("Usage: bench/compatibility-set.sh JAR NAME");
+            System.err.println("Usage: checks/compatibility-set.sh JAR NAME");
             System.exit(2);
         }
         Path set = Files.createDirectories(CompatibilityTest.SETS.resolve(arguments[1]));

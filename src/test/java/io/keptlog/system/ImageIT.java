@@ -21,7 +21,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Builds the image, which takes minutes, and runs it. Needs a container engine that has the base images. Part of {@code bench/long.sh}. */
+/** Builds the image, which takes minutes, and runs it. Needs a container engine that has the base images. Part of {@code checks/long.sh}. */
 @Tag("scale")
 class ImageIT {
     private static final String IMAGE = "keptlog-readme-test";

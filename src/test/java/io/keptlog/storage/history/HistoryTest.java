@@ -81,7 +81,7 @@ class HistoryTest {
         }
     }
 
-    /** The same ones each time, so that a build says something about the change it builds; new ones are tried by bench/histories.sh. */
+    /** The same ones each time, so that a build says something about the change it builds; new ones are tried by checks/histories.sh. */
     @Tag("long")
     @Test
     void whatVeryManyHistoriesPromisedIsKept() {

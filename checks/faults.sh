@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # The real thing, again and again: kills, power cuts, failing syncs and full disks, summed up over runs.
 #
-#   bench/faults.sh kills ROUNDS     SIGKILL under load
-#   bench/faults.sh cuts ROUNDS      an ext4 on a loop device that loses power (root)
-#   bench/faults.sh syncs ROUNDS     the n-th sync fails, n from 1 to ROUNDS (root, strace)
-#   bench/faults.sh full ROUNDS      a disk that fills up (root)
-#   bench/faults.sh                  what was reached so far
+#   checks/faults.sh kills ROUNDS     SIGKILL under load
+#   checks/faults.sh cuts ROUNDS      an ext4 on a loop device that loses power (root)
+#   checks/faults.sh syncs ROUNDS     the n-th sync fails, n from 1 to ROUNDS (root, strace)
+#   checks/faults.sh full ROUNDS      a disk that fills up (root)
+#   checks/faults.sh                  what was reached so far
 #
 # Each round that was checked is a line of target/faults/sum.txt, so a run that is ended early still counts. A run that fails leaves its log
 # beside it and a line that names it. Build the jar before: mvn -Pquick package -DskipTests.

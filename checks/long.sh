@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # The long versions of what every build tries briefly. Run it before a release.
 #
-#   bench/long.sh [MINUTES]     so long for each part that can be as long as you like: histories, the chaos of a cluster, requests nobody thought of (default 30)
+#   checks/long.sh [MINUTES]     so long for each part that can be as long as you like: histories, the chaos of a cluster, requests nobody thought of (default 30)
 #
-# With the default it takes about two hours. Kills, power cuts, failing syncs and full disks need root; see bench/faults.sh.
+# It also runs the attacks on a small server. With the default it takes about two hours.
+# Kills, power cuts, failing syncs and full disks need root; see checks/faults.sh.
 # The runbooks need JAVA_HOME, and compose.yaml needs Docker. Goes on after a failure, and
 # names at the end what has failed.
 set -uo pipefail
@@ -17,19 +18,20 @@ try() {
 }
 
 mvn -B -ntp -q -Pquick package -DskipTests || exit 1
-try bench/histories.sh $((minutes * 60))
-try bench/chaos.sh $((minutes * 60)) 3/3/2
-try FUZZ_SECONDS=$((minutes * 60)) bench/contract.sh
+try checks/histories.sh $((minutes * 60))
+try checks/chaos.sh $((minutes * 60)) 3/3/2
+try FUZZ_SECONDS=$((minutes * 60)) checks/contract.sh
 try bench/scale.sh -Dit.test=ManyPartitionsIT,UnpluggedBookieIT
 try bench/handover.sh
-try bench/compose.sh distribution
-try bench/runbooks.py
+try checks/attacks.py
+try checks/compose.sh distribution
+try checks/runbooks.py
 try docker build -t keptlog .
 try bench/scale.sh -Dit.test=ImageIT
-try bench/compose.sh
+try checks/compose.sh
 try mvn -B -ntp -Pdist,ci verify -Dtest=NoSuch -Dsurefire.failIfNoSpecifiedTests=false -Dit.test=DebianPackageIT
 for fault in kills cuts syncs full; do
-    try bench/faults.sh "$fault" "$minutes"
+    try checks/faults.sh "$fault" "$minutes"
 done
 
 [ "${#failed[@]}" = 0 ] || printf 'failed: %s\n' "${failed[@]}"

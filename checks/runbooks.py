@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Follows the runbooks of docs/cluster.md, with the configurations as they are written there, while messages are written all the time.
 
-    mvn -DskipTests package && bench/compose.sh distribution && bench/runbooks.py [--older JAR] [--format-1 JAR] [--pulsar LIB]
+    mvn -DskipTests package && checks/compose.sh distribution && checks/runbooks.py [--older JAR] [--format-1 JAR] [--pulsar LIB]
 
 With an older jar, the cluster begins with that one, and the restart of its brokers is an upgrade. With one that has the catalog's format 1, an upgrade
 from that comes first. With the directory of Pulsar's jars, a Pulsar broker uses the cluster before Keptlog arrives; it runs on the java of the path.

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Random histories of a cluster while its parts are killed, frozen, cut off, filled up and lost, judged by our own checks and by Porcupine.
 #
-#   bench/chaos.sh SECONDS [POLICIES [SEED]]      for example: bench/chaos.sh 1800 3/3/2,2/2/2
+#   checks/chaos.sh SECONDS [POLICIES [SEED]]      for example: checks/chaos.sh 1800 3/3/2,2/2/2
 #
 # Needs root for network namespaces and small disks, Go for the outside judge, and a C compiler for clocks that jump; without them it says what it left out.
 # Takes up to ten minutes more for the start and the checks of each policy (E/Qw/Qa, default 3/2/2). Everything that was printed is in target/chaos. After

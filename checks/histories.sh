@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Simulated histories of the store, counted up over runs.
 #
-#   bench/histories.sh [SECONDS] [PROCESSES]     runs for so long (default 600) in so many processes (default: one for each core)
+#   checks/histories.sh [SECONDS] [PROCESSES]     runs for so long (default 600) in so many processes (default: one for each core)
 #
 # Each process takes blocks of 1,000 seeds that nobody has taken. What was done is added to target/histories/sum.txt after each block: histories,
 # failures, seconds, first seed. A failing seed is kept with its stack in target/histories/failures.txt; repeat one with
-#   bench/histories.sh seed N
+#   checks/histories.sh seed N
 # KEPTLOG_HISTORIES names another directory for the sums.
 set -euo pipefail
 cd "$(dirname "$0")/.."

@@ -5,10 +5,10 @@
 # and up again, and reads. Removes its containers and volumes at the end. It takes two to five minutes.
 #
 #   docker build -t keptlog .        the brokers' image, from this directory
-#   bench/compose.sh images          only where the images of ZooKeeper and BookKeeper cannot be pulled: makes stand-ins for them
-#   bench/compose.sh
+#   checks/compose.sh images          only where the images of ZooKeeper and BookKeeper cannot be pulled: makes stand-ins for them
+#   checks/compose.sh
 #
-# `bench/compose.sh distribution` makes only the directory with the jars, for bench/runbooks.py.
+# `checks/compose.sh distribution` makes only the directory with the jars, for checks/runbooks.py.
 #
 # Needs curl, Docker Compose 2.23.1 or later, and the ports 3000 to 3002. With podman: `podman system service`, and DOCKER_HOST with its socket.
 # The stand-ins need Maven and the base image of Dockerfile, and contain the jars of BookKeeper's distribution.

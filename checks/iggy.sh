@@ -2,9 +2,9 @@
 # Runs Apache Iggy's own clients against a server, side by side: the Rust client of the newest HTTP API (0.10) and the Python client of the one
 # before (0.9). The Java client 0.8.0 runs in the tests (IggySdkTest).
 #
-#   bench/iggy.sh                        starts target/keptlog.jar
-#   bench/iggy.sh URL USER PASSWORD      a running server, for example a broker of a cluster
-#   bench/iggy.sh build                  only builds and installs the clients
+#   checks/iggy.sh                        starts target/keptlog.jar
+#   checks/iggy.sh URL USER PASSWORD      a running server, for example a broker of a cluster
+#   checks/iggy.sh build                  only builds and installs the clients
 #
 # Needs cargo, python3 and their packages. What is missing is skipped, and the output says so. The first build of the Rust client takes
 # some minutes; it is kept in target/iggy.
@@ -17,15 +17,15 @@ newer=()
 older=()
 if ! command -v cargo > /dev/null; then
     echo "skipped: the Rust client (0.10) was not tried, because cargo is missing."
-elif ! cargo fetch -q --manifest-path bench/iggy/Cargo.toml; then
+elif ! cargo fetch -q --manifest-path checks/iggy/Cargo.toml; then
     echo "skipped: the Rust client (0.10) was not tried, because its crates cannot be fetched."
 else
-    cargo build -q --manifest-path bench/iggy/Cargo.toml --target-dir "$out"
+    cargo build -q --manifest-path checks/iggy/Cargo.toml --target-dir "$out"
     newer=("$out/debug/keptlog-iggy-check")
 fi
 if { [ -x "$out/venv/bin/pip" ] || python3 -m venv "$out/venv"; } \
     && "$out/venv/bin/pip" install -q --disable-pip-version-check apache-iggy==0.9.0; then
-    older=("$out/venv/bin/python" bench/iggy/older.py)
+    older=("$out/venv/bin/python" checks/iggy/older.py)
 else
     echo "skipped: the Python client (0.9) was not tried, because it cannot be installed from PyPI."
 fi

@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Attacks a small server (a heap of 400 MB) in every way that docs/security.md claims to withstand.
 
-  bench/attacks.py             all attacks
-  bench/attacks.py 2 14        these
-  SCALE=0.1 bench/attacks.py   smaller and shorter
+  checks/attacks.py             all attacks
+  checks/attacks.py 2 14        these
+  SCALE=0.1 checks/attacks.py   smaller and shorter
 
 During each attack another user writes, and a third logs in again and again with a password that was used before, all from the same
 address. The attack is withstood if the server stays up, every such write takes less than 2 s and succeeds, and every such login succeeds.

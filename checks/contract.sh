@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The contract against a running server: schemathesis tries openapi.yaml, and a Python and a Java client generated from it do a round trip.
 #
-#   bench/contract.sh [fuzz|client]      both without an argument; needs target/keptlog.jar, python3 with venv, and PyPI
+#   checks/contract.sh [fuzz|client]      both without an argument; needs target/keptlog.jar, python3 with venv, and PyPI
 #
 # FUZZ_SEED is the seed (default 1; it is printed), FUZZ_SECONDS the time (default 120). The tools are kept in target/contract.
 set -euo pipefail
@@ -19,7 +19,7 @@ mkdir -p "$out"
 if [ ! -x "$out/venv/bin/pip" ]; then
     python3 -m venv "$out/venv"
 fi
-"$out/venv/bin/pip" install -q --disable-pip-version-check -r bench/contract-requirements.txt || {
+"$out/venv/bin/pip" install -q --disable-pip-version-check -r checks/contract-requirements.txt || {
     echo "The contract was not tried: its tools cannot be installed from PyPI."
     exit 0
 }
@@ -69,7 +69,7 @@ if [ "$what" != client ]; then
     done
     # One worker: Python 3.11 cannot parse source on two threads at once ("AST constructor recursion depth mismatch").
     echo "schemathesis: seed $seed, $seconds s"
-    (cd "$out" && PYTHONPATH=../../bench SCHEMATHESIS_HOOKS=contract_hooks venv/bin/st run ../../openapi.yaml --url "$url" --auth fuzz:contract-2 --seed "$seed" --phases examples,coverage,fuzzing \
+    (cd "$out" && PYTHONPATH=../../checks SCHEMATHESIS_HOOKS=contract_hooks venv/bin/st run ../../openapi.yaml --url "$url" --auth fuzz:contract-2 --seed "$seed" --phases examples,coverage,fuzzing \
         --max-examples 20 --max-time "$seconds" --workers 1 --request-timeout 15 --continue-on-failure --warnings off \
         --checks not_a_server_error,status_code_conformance,content_type_conformance,response_headers_conformance,response_schema_conformance) \
         2>&1 | tee "$out/schemathesis.log"
@@ -82,6 +82,6 @@ fi
 
 if [ "$what" != fuzz ]; then
     wait "$clients" || { tail -40 "$out/clients.log"; exit 1; }
-    "$out/venv/bin/python" bench/contract-client.py "$url" root contract-1
-    "$java" -cp "$out/java-client/target/classes:$out/java-client/target/lib/*" bench/ContractClient.java "$url" root contract-1
+    "$out/venv/bin/python" checks/contract-client.py "$url" root contract-1
+    "$java" -cp "$out/java-client/target/classes:$out/java-client/target/lib/*" checks/ContractClient.java "$url" root contract-1
 fi
