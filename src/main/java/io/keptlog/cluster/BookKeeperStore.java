@@ -1,22 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster;
 
-import io.keptlog.cluster.Brokers.Broker;
 import io.keptlog.cluster.ClusterSettings.PeerEndpoint;
-import io.keptlog.cluster.PartitionOwnership.Successor;
+import io.keptlog.cluster.bookies.BookieMonitor;
+import io.keptlog.cluster.bookies.BookieRacks;
+import io.keptlog.cluster.ledgers.LedgerClient;
+import io.keptlog.cluster.ledgers.PartitionStorage;
+import io.keptlog.cluster.ledgers.ReadMemory;
+import io.keptlog.cluster.metadata.CatalogValues;
+import io.keptlog.cluster.metadata.ClusterCatalog;
+import io.keptlog.cluster.metadata.ClusterMetadata;
+import io.keptlog.cluster.metadata.ClusterReports;
+import io.keptlog.cluster.metadata.SharedSecrets;
+import io.keptlog.cluster.ownership.Brokers;
+import io.keptlog.cluster.ownership.Brokers.Broker;
+import io.keptlog.cluster.ownership.ClusterLogs;
+import io.keptlog.cluster.ownership.ClusterOffsets;
+import io.keptlog.cluster.ownership.OwnershipBalancer;
+import io.keptlog.cluster.ownership.PartitionHandover;
+import io.keptlog.cluster.ownership.PartitionOwnership;
+import io.keptlog.cluster.ownership.PartitionRouter;
+import io.keptlog.cluster.ownership.ServedPartitions;
 import io.keptlog.cluster.peer.ClusterSecret;
 import io.keptlog.cluster.peer.PeerClient;
 import io.keptlog.cluster.peer.PeerServer;
 import io.keptlog.cluster.peer.PeerService;
+import io.keptlog.cluster.replication.ClusterReplication;
+import io.keptlog.cluster.replication.ReplicaAuditor;
+import io.keptlog.cluster.support.ClusterErrors;
+import io.keptlog.cluster.support.SharedBytes;
 import io.keptlog.domain.ClusterView.BrokerStatus;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.OffsetStore;
-import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.PartitionLogs;
 import io.keptlog.storage.RecoveryReports;
 import io.keptlog.storage.Replication;
@@ -35,7 +54,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A broker's store on BookKeeper and ZooKeeper. Creates and connects everything in this package, starts it and stops it. A server without a cluster loads none of it.
+ * A broker's store on BookKeeper and ZooKeeper. Creates and connects everything in the packages below, starts it and stops it. A server without a cluster loads none of it.
  */
 public final class BookKeeperStore implements AutoCloseable {
     /** A bookie that has been away for this long counts as lost; if the write quorum is guaranteed, its entries are copied to another one. */
@@ -60,6 +79,8 @@ public final class BookKeeperStore implements AutoCloseable {
     private final QuorumPolicy defaultPolicy;
     private final PartitionStorage storage;
     private final PartitionOwnership ownership;
+    private final PartitionRouter router;
+    private final PartitionHandover handover;
     private final OwnershipBalancer balancer;
     private final ClusterLogs logs;
     private final ClusterOffsets offsets;
@@ -95,15 +116,18 @@ public final class BookKeeperStore implements AutoCloseable {
                 CatalogValues.FORMAT);
         brokers = new Brokers(metadata, self, (int) settings.sessionTimeout().toMillis(), peers::abandon);
 
-        bookieMonitor = new BookieMonitor(client, executor);
+        bookieMonitor = new BookieMonitor(client.bookies(), executor);
         pendingBytes = new SharedBytes(settings.pendingBytesMax());
         ReadMemory readMemory = ReadMemory.ofHeap();
         defaultPolicy = settings.defaultPolicy();
         storage = new PartitionStorage(metadata, client, bookieMonitor, pendingBytes, clock, readMemory);
-        ownership = new PartitionOwnership(catalog, brokers, storage, successor(), executor);
-        balancer = new OwnershipBalancer(catalog, brokers, ownership, client, executor);
-        logs = new ClusterLogs(catalog, storage, ownership, peers, readMemory.unread(), balancer::wake);
-        offsets = new ClusterOffsets(ownership, peers, settings.writeTimeout());
+        ownership = new PartitionOwnership(catalog, brokers, storage, executor);
+        router = new PartitionRouter(brokers, ownership);
+        handover = new PartitionHandover(brokers, ownership, peers, executor);
+        balancer = new OwnershipBalancer(catalog, brokers, ownership, router, handover, client, executor);
+        logs = new ClusterLogs(
+                catalog, storage, ownership, router, handover, peers, readMemory.unread(), balancer::wake);
+        offsets = new ClusterOffsets(ownership, router, peers, settings.writeTimeout());
 
         var settled = Duration.ofSeconds(settings.addTimeoutSeconds());
         auditor = new ReplicaAuditor(
@@ -179,7 +203,7 @@ public final class BookKeeperStore implements AutoCloseable {
         catalog.refresh();
         catalog.prepare();
         bookieMonitor.start();
-        peerServer.start(new PeerService(ownership, auditor::result));
+        peerServer.start(new PeerService(new ServedPartitions(catalog, ownership), auditor::result));
         metadata.onChange(this::changed);
         useNewestFormat();
         balancer.start();
@@ -208,7 +232,7 @@ public final class BookKeeperStore implements AutoCloseable {
         }
         String partition = Brokers.lockedPartition(path);
         if (partition != null) {
-            ownership.forgetOtherOwner(partition);
+            router.forgetOtherOwner(partition);
         }
     }
 
@@ -231,20 +255,6 @@ public final class BookKeeperStore implements AutoCloseable {
         } catch (ExecutionException | TimeoutException e) {
             LOG.info("This broker has no share of the partitions yet: {}", e.toString());
         }
-    }
-
-    private Successor successor() {
-        return new Successor() {
-            @Override
-            public void prepare(String peerAddress, Deadline deadline) {
-                peers.catalogChanged(peerAddress, deadline);
-            }
-
-            @Override
-            public void open(String peerAddress, PartitionSpec spec, Deadline deadline) {
-                LogStatus ignored = peers.status(peerAddress, spec, deadline);
-            }
-        };
     }
 
     /** The first calls between brokers are slow, and so are the first openings. */
@@ -285,7 +295,7 @@ public final class BookKeeperStore implements AutoCloseable {
             LOG.info("The other brokers don't know yet that this one stops: {}", e.toString());
         }
         if (!brokers.sharing().isEmpty()) {
-            ownership.leave(lastStart, deadline);
+            handover.leave(lastStart, deadline);
         }
     }
 
@@ -342,7 +352,7 @@ public final class BookKeeperStore implements AutoCloseable {
         return secrets.get(name);
     }
 
-    PartitionOwnership ownership() {
+    public PartitionOwnership ownership() {
         return ownership;
     }
 

@@ -5,6 +5,7 @@ import io.grpc.ChannelCredentials;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.InsecureServerCredentials;
 import io.grpc.ServerCredentials;
+import io.keptlog.cluster.bookies.RackPolicy;
 import io.keptlog.domain.QuorumPolicy;
 import java.time.Duration;
 import javax.net.ssl.SSLContext;
@@ -80,22 +81,5 @@ public record ClusterSettings(
     /** A silent bookie must be replaced before the deadline of the write. */
     int addTimeoutSeconds() {
         return (int) Math.max(1, writeTimeout.toSeconds() * 3 / 5);
-    }
-
-    /**
-     * How the copies of an entry are spread over racks.
-     *
-     * @param minRacksPerWriteQuorum the number of racks; a smaller write quorum needs only as many as it has bookies
-     * @param enforced whether to refuse a new ledger that cannot be spread like this. Otherwise, it is spread as well as possible
-     */
-    public record RackPolicy(int minRacksPerWriteQuorum, boolean enforced) {
-        public static final RackPolicy DEFAULT = new RackPolicy(2, false);
-
-        public RackPolicy {
-            if (minRacksPerWriteQuorum < 1 || minRacksPerWriteQuorum > 100) {
-                throw new IllegalArgumentException(
-                        "min-racks-per-write-quorum must be from 1 to 100, but is " + minRacksPerWriteQuorum);
-            }
-        }
     }
 }

@@ -7,7 +7,7 @@ import io.keptlog.access.SigningKey;
 import io.keptlog.cluster.BookKeeperStore;
 import io.keptlog.cluster.ClusterSettings;
 import io.keptlog.cluster.ClusterSettings.PeerEndpoint;
-import io.keptlog.cluster.ClusterSettings.RackPolicy;
+import io.keptlog.cluster.bookies.RackPolicy;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PeriodicTask;

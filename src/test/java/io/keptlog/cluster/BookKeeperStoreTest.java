@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster;
 
-import static io.keptlog.cluster.LedgerFixture.append;
-import static io.keptlog.cluster.LedgerFixture.readAll;
 import static io.keptlog.cluster.LocalCluster.createTopic;
 import static io.keptlog.cluster.LocalCluster.log;
+import static io.keptlog.cluster.ledgers.LedgerFixture.append;
+import static io.keptlog.cluster.ledgers.LedgerFixture.readAll;
 import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.InsecureChannelCredentials;
-import io.keptlog.cluster.Brokers.Broker;
+import io.keptlog.cluster.metadata.ClusterMetadata;
+import io.keptlog.cluster.ownership.Brokers.Broker;
 import io.keptlog.cluster.peer.ClusterSecret;
 import io.keptlog.cluster.peer.PeerClient;
 import io.keptlog.domain.ClusterView.BookieView;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.keptlog.cluster.dev.FreePorts;
+import io.keptlog.cluster.ledgers.LedgerFixture;
 import io.keptlog.domain.ClusterView.BookieView.BookieSignals.Status;
 import io.keptlog.domain.ClusterView.BookieView.JournalSync;
 import io.keptlog.domain.KeptlogException;

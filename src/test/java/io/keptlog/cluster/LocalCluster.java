@@ -2,9 +2,11 @@
 package io.keptlog.cluster;
 
 import io.keptlog.cluster.ClusterSettings.PeerEndpoint;
-import io.keptlog.cluster.ClusterSettings.RackPolicy;
+import io.keptlog.cluster.bookies.RackPolicy;
 import io.keptlog.cluster.dev.LocalBookie;
 import io.keptlog.cluster.dev.LocalZooKeeper;
+import io.keptlog.cluster.ledgers.PartitionStorage;
+import io.keptlog.cluster.ownership.Brokers;
 import io.keptlog.domain.ClusterView.BookieView.JournalSync;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.Limits;
@@ -56,7 +58,7 @@ public final class LocalCluster implements AutoCloseable {
         }
     }
 
-    LocalBookie addBookie(boolean journalSync) throws Exception {
+    public LocalBookie addBookie(boolean journalSync) throws Exception {
         var bookie = new LocalBookie(bookKeeperUri(), directory(bookies.size()), HOST, 0, journalSync);
         bookies.add(bookie);
         return bookie;
@@ -77,7 +79,7 @@ public final class LocalCluster implements AutoCloseable {
         return bookies;
     }
 
-    long metadataRequests() {
+    public long metadataRequests() {
         return zooKeeper.requests();
     }
 
@@ -89,7 +91,7 @@ public final class LocalCluster implements AutoCloseable {
         return "zk:127.0.0.1:" + zooKeeper.port();
     }
 
-    BookKeeperStore openBroker(String name) {
+    public BookKeeperStore openBroker(String name) {
         return openBroker(name, null);
     }
 
@@ -119,7 +121,7 @@ public final class LocalCluster implements AutoCloseable {
     }
 
     /** Until then, they may disagree about which of them should own a partition. */
-    static void awaitEachOther(BookKeeperStore first, BookKeeperStore second) {
+    public static void awaitEachOther(BookKeeperStore first, BookKeeperStore second) {
         Await.until(
                 "the brokers know each other",
                 Duration.ofMinutes(1),
@@ -128,7 +130,7 @@ public final class LocalCluster implements AutoCloseable {
     }
 
     /** As {@link #openBroker}, but does not wait for any bookie. */
-    BookKeeperStore startBroker(String name, @Nullable SSLContext tls) {
+    public BookKeeperStore startBroker(String name, @Nullable SSLContext tls) {
         BookKeeperStore broker = BookKeeperStore.open(
                 new ClusterSettings(
                         metadataUri(),
@@ -165,7 +167,7 @@ public final class LocalCluster implements AutoCloseable {
     }
 
     /** Creates a stream with one topic, and returns its first partition. Of two brokers, "first" should own the even partitions and "second" the odd ones. */
-    static PartitionRef createTopic(
+    public static PartitionRef createTopic(
             BookKeeperStore broker, int partitions, Map<String, String> streamOptions, LogOptions options) {
         int stream = broker.catalog()
                 .change(s -> new StreamCreated(s.nextStreamId(), 1, "stream" + s.nextStreamId(), streamOptions))
@@ -198,12 +200,12 @@ public final class LocalCluster implements AutoCloseable {
         return specs.getFirst().ref();
     }
 
-    static PartitionRef createTopic(BookKeeperStore broker, int partitions, Map<String, String> streamOptions) {
+    public static PartitionRef createTopic(BookKeeperStore broker, int partitions, Map<String, String> streamOptions) {
         return createTopic(broker, partitions, streamOptions, PERSISTED);
     }
 
     /** Waits until the broker knows the partition, which another one may have created. */
-    static PartitionLog log(BookKeeperStore broker, PartitionRef ref) {
+    public static PartitionLog log(BookKeeperStore broker, PartitionRef ref) {
         Await.until(
                 "the broker knows partition " + ref,
                 Duration.ofMinutes(1),
@@ -211,7 +213,7 @@ public final class LocalCluster implements AutoCloseable {
         return broker.logs().find(ref);
     }
 
-    static PartitionLog log(BookKeeperStore broker, PartitionRef topic, int partition) {
+    public static PartitionLog log(BookKeeperStore broker, PartitionRef topic, int partition) {
         return log(broker, new PartitionRef(topic.streamId(), topic.topicId(), partition));
     }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.peer;
 
-import io.keptlog.cluster.OffsetLedger;
+import io.keptlog.cluster.ledgers.OffsetLedger;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;

@@ -4,7 +4,7 @@ package io.keptlog.cluster.peer;
 import io.grpc.Context;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
-import io.keptlog.cluster.OffsetLedger;
+import io.keptlog.cluster.ledgers.OffsetLedger;
 import io.keptlog.cluster.peer.proto.AppendReply;
 import io.keptlog.cluster.peer.proto.AppendRequest;
 import io.keptlog.cluster.peer.proto.ConsumerOffset;

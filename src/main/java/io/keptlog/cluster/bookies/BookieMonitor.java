@@ -1,0 +1,328 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.bookies;
+
+import com.github.benmanes.caffeine.cache.Caffeine;
+import io.keptlog.cluster.support.ClusterErrors;
+import io.keptlog.domain.ClusterView.BookieView.BookieSignals;
+import io.keptlog.domain.ClusterView.BookieView.BookieSignals.Status;
+import io.keptlog.domain.ClusterView.BookieView.JournalSync;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PeriodicTask;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.MissingNode;
+
+/**
+ * Asks the admin server of every bookie for its metrics and its configuration, every few seconds in the background, and keeps the latest answers. A
+ * bookie that is slow to answer holds up no other; the size of replies is limited. Thread-safe.
+ */
+public final class BookieMonitor implements AutoCloseable {
+    /** How often the metrics of the bookies are read. */
+    private static final int BOOKIES_WATCHED_EVERY_MILLIS = 5_000;
+    /** Largest reply with a bookie's metrics; a hundred kilobytes are usual. */
+    private static final int BOOKIE_METRICS_MAX_BYTES = 4 << 20;
+    /** Under-replicated ledgers are counted up to this number. */
+    private static final int UNDER_REPLICATED_COUNTED_MAX = 10_000;
+
+    private static final Logger LOG = LoggerFactory.getLogger(BookieMonitor.class);
+    private static final Duration ANSWER = Duration.ofSeconds(2);
+    private static final int LIST_MILLIS = 5_000;
+    /** Bookies that are asked at the same time; this limits the memory for their replies. */
+    private static final int AT_ONCE = 8;
+
+    private static final long SYNC_KNOWN_NANOS = TimeUnit.SECONDS.toNanos(60);
+    private static final long SYNC_UNVERIFIED_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final JsonMapper JSON = JsonMapper.builder().build();
+
+    // The metrics that are of interest, in Prometheus' text format.
+    private static final String SERVER_STATUS = "bookie_SERVER_STATUS";
+    private static final String JOURNAL_SYNC = "bookie_journal_JOURNAL_SYNC";
+    private static final String FORCE_QUEUE = "bookie_journal_JOURNAL_FORCE_WRITE_QUEUE_SIZE";
+    private static final String IN_PROGRESS = "bookkeeper_server_ADD_ENTRY_IN_PROGRESS";
+    private static final String UNDER_REPLICATED = "auditor_NUM_UNDER_REPLICATED_LEDGERS";
+    private static final String USAGE = "_usage";
+    /** The name contains the directory; the value is in percent. */
+    private static final String LEDGER_DISK_USAGE = "bookie_ledger_dir_[a-zA-Z0-9_:]*" + USAGE;
+
+    private static final Pattern SAMPLE = Pattern.compile("(?:replication_)?("
+            + String.join(
+                    "|", SERVER_STATUS, JOURNAL_SYNC, FORCE_QUEUE, IN_PROGRESS, UNDER_REPLICATED, LEDGER_DISK_USAGE)
+            + ")(?:\\{([^}]*)})?\\s+(-?\\d+(?:\\.\\d+)?(?:[eE][-+]?\\d+)?)(?:\\s.*)?");
+    private static final Pattern LABEL = Pattern.compile("([a-zA-Z_]+)=\"([^\"]*)\"");
+    private static final String MAXIMUM = "1.0";
+    private static final Path TMP = Path.of("/tmp");
+
+    private final Bookies registered;
+    private final Executor executor;
+    private final HttpClient http =
+            HttpClient.newBuilder().connectTimeout(ANSWER).build();
+    private final PeriodicTask task =
+            new PeriodicTask("bookie-monitor", Duration.ofMillis(BOOKIES_WATCHED_EVERY_MILLIS), this::askAll);
+    private final Semaphore asking = new Semaphore(AT_ONCE);
+    private final Map<String, BookieSignals> signals = new ConcurrentHashMap<>();
+    private final Map<String, Configuration> configurations = new ConcurrentHashMap<>();
+    /** Long enough for BookKeeper to mark the ledgers of a bookie that has left. */
+    private final Set<String> recentlyLive = Collections.newSetFromMap(Caffeine.newBuilder()
+            .expireAfterWrite(Duration.ofMinutes(1))
+            .<String, Boolean>build()
+            .asMap());
+
+    private volatile Map<String, Long> underReplicated = Map.of();
+
+    /** @param oneDisk see {@link #journalSharesDisk} */
+    private record Configuration(JournalSync sync, boolean oneDisk, long atNanos) {
+        static Configuration now(JournalSync sync, boolean oneDisk) {
+            return new Configuration(sync, oneDisk, System.nanoTime());
+        }
+
+        boolean fresh() {
+            return System.nanoTime() - atNanos
+                    < (sync == JournalSync.UNVERIFIED ? SYNC_UNVERIFIED_NANOS : SYNC_KNOWN_NANOS);
+        }
+    }
+
+    public BookieMonitor(Bookies registered, Executor executor) {
+        this.registered = registered;
+        this.executor = executor;
+    }
+
+    public void start() {
+        task.start(Duration.ZERO);
+    }
+
+    private void askAll() {
+        registered.latencies().nextWindow();
+        Set<String> live = registered.live(Deadline.inMillis(LIST_MILLIS));
+        signals.keySet().retainAll(live);
+        recentlyLive.addAll(live);
+        var all = live.stream()
+                .map(bookie -> CompletableFuture.runAsync(() -> ask(bookie), executor))
+                .toArray(CompletableFuture[]::new);
+        underReplicated = registered.underReplicated(UNDER_REPLICATED_COUNTED_MAX);
+        try {
+            // Each request has its own deadline; this one limits the wait for a turn.
+            Deadline.in(ANSWER.plusSeconds(1).multipliedBy(2L + live.size() / AT_ONCE))
+                    .get(CompletableFuture.allOf(all));
+        } catch (ExecutionException | TimeoutException e) {
+            LOG.debug("some bookies have not answered yet: {}", e.toString());
+        }
+    }
+
+    private void ask(String bookie) {
+        asking.acquireUninterruptibly();
+        try {
+            signals.put(bookie, readSignals(bookie));
+            journalSync(bookie);
+        } finally {
+            asking.release();
+        }
+    }
+
+    private BookieSignals readSignals(String bookie) {
+        try {
+            Optional<String> metrics = get(bookie, "/metrics");
+            return metrics.isEmpty() ? BookieSignals.of(Status.NO_ANSWER) : parse(metrics.get(), diskFreeBytes(bookie));
+        } catch (ExecutionException | TimeoutException | IllegalArgumentException | JacksonException e) {
+            LOG.debug("the metrics of bookie {} cannot be read: {}", bookie, e.toString());
+            return BookieSignals.of(Status.NO_ANSWER);
+        }
+    }
+
+    private @Nullable Long diskFreeBytes(String bookie) throws ExecutionException, TimeoutException {
+        JsonNode free = get(bookie, "/api/v1/bookie/info")
+                .map(JSON::readTree)
+                .orElseGet(MissingNode::getInstance)
+                .path("freeSpace");
+        return free.isIntegralNumber() ? (Long) free.longValue() : null;
+    }
+
+    /** Empty if the bookie has no admin server, or if that answers with an error. */
+    private Optional<String> get(String bookie, String path) throws ExecutionException, TimeoutException {
+        Optional<String> address = registered.adminAddress(bookie, Deadline.in(ANSWER));
+        if (address.isEmpty()) {
+            return Optional.empty();
+        }
+        var request = HttpRequest.newBuilder(URI.create("http://" + address.get() + path))
+                .timeout(ANSWER)
+                .build();
+        CompletableFuture<HttpResponse<String>> sent =
+                http.sendAsync(request, BodyHandlers.limiting(BodyHandlers.ofString(), BOOKIE_METRICS_MAX_BYTES));
+        try {
+            HttpResponse<String> reply = Deadline.in(ANSWER).get(sent);
+            return reply.statusCode() == 200 ? Optional.of(reply.body()) : Optional.empty();
+        } finally {
+            // The request's own timeout ends with the header; a body that never ends is cut off here.
+            sent.cancel(true);
+        }
+    }
+
+    /** The latest metrics of a registered bookie. */
+    public BookieSignals signals(String bookie) {
+        return signals.getOrDefault(bookie, BookieSignals.of(Status.UNKNOWN));
+    }
+
+    /** The bookies that were registered in the last minute. */
+    public Set<String> recentlyLive() {
+        return Set.copyOf(recentlyLive);
+    }
+
+    /** Bookie → number of ledgers that BookKeeper has marked because copies on this bookie are missing. */
+    public Map<String, Long> underReplicated() {
+        return underReplicated;
+    }
+
+    /** The latest answer, without asking; empty if the bookie was never asked. */
+    public Optional<JournalSync> knownJournalSync(String bookie) {
+        return Optional.ofNullable(configurations.get(bookie)).map(Configuration::sync);
+    }
+
+    /** Whether the bookie is known to have its journal on the same disk as its ledgers. Does not ask it. */
+    public boolean journalSharesDisk(String bookie) {
+        Configuration known = configurations.get(bookie);
+        return known != null && known.oneDisk();
+    }
+
+    /** Whether all bookies are known to sync their journal before they answer. False for an empty list, which means that the ensemble is not known. */
+    public boolean allSynced(List<String> bookies) {
+        return !bookies.isEmpty() && bookies.stream().allMatch(b -> journalSync(b) == JournalSync.SYNCED);
+    }
+
+    /**
+     * @throws KeptlogException QUORUM_UNAVAILABLE: a bookie is not known to sync, so it cannot store what must be persisted
+     */
+    public void requireSynced(List<String> bookies) {
+        for (String bookie : bookies) {
+            if (journalSync(bookie) != JournalSync.SYNCED) {
+                throw ClusterErrors.unavailable(
+                        "Bookie " + bookie + " may not sync its journal, so it cannot store persisted messages.");
+            }
+        }
+    }
+
+    /** Asks the bookie if its latest answer is too old. Callers that ask at the same time share one request. */
+    public JournalSync journalSync(String bookie) {
+        Configuration known = configurations.get(bookie);
+        if (known != null && known.fresh()) {
+            return known.sync();
+        }
+        return configurations
+                .compute(bookie, (b, latest) -> latest != null && latest.fresh() ? latest : configuration(b, latest))
+                .sync();
+    }
+
+    private Configuration configuration(String bookie, @Nullable Configuration latest) {
+        try {
+            return get(bookie, "/api/v1/config/server_config")
+                    .map(JSON::readTree)
+                    .map(read -> Configuration.now(journalSync(read), journalSharesDisk(read)))
+                    .orElseGet(() -> Configuration.now(JournalSync.UNVERIFIED, false));
+        } catch (ExecutionException | TimeoutException | IllegalArgumentException | JacksonException e) {
+            LOG.debug("the configuration of bookie {} cannot be read: {}", bookie, e.toString());
+            // It changes only with a restart, so the answer before still holds.
+            return latest == null
+                    ? Configuration.now(JournalSync.UNVERIFIED, false)
+                    : Configuration.now(latest.sync(), latest.oneDisk());
+        }
+    }
+
+    /** Both settings default to true. */
+    private static JournalSync journalSync(JsonNode configuration) {
+        return Stream.of("journalSyncData", "journalWriteData")
+                        .anyMatch(s -> configuration.path(s).asString("true").equalsIgnoreCase("false"))
+                ? JournalSync.NOT_SYNCED
+                : JournalSync.SYNCED;
+    }
+
+    /**
+     * Whether the journal is certainly on the same disk as the ledgers: in the same directory, one inside the other, or both in /tmp, as by default. If this
+     * returns false, they may still share a disk; only the bookie's machine knows what is mounted where.
+     */
+    static boolean journalSharesDisk(JsonNode configuration) {
+        String journal = configuration
+                .path("journalDirectories")
+                .asString(configuration.path("journalDirectory").asString("/tmp/bk-txn"));
+        String ledgers = configuration.path("ledgerDirectories").asString("/tmp/bk-data");
+        return Stream.of(journal.split(",")).map(Path::of).anyMatch(j -> Stream.of(ledgers.split(","))
+                .map(Path::of)
+                .anyMatch(l -> j.startsWith(l)
+                        || l.startsWith(j)
+                        || (TMP.equals(j.getParent()) && TMP.equals(l.getParent()))));
+    }
+
+    @Override
+    public void close() {
+        http.shutdownNow();
+        task.close();
+    }
+
+    /**
+     * Finds the signals in a bookie's metrics. With several journals, their queues are added up and the longest fsync time counts; with several ledger disks,
+     * the fullest one.
+     */
+    static BookieSignals parse(String metrics, @Nullable Long diskFreeBytes) {
+        var values = new HashMap<String, Double>();
+        var syncMillis = new HashMap<String, Double>();
+        metrics.lines().map(SAMPLE::matcher).filter(Matcher::matches).forEach(sample -> {
+            var labels = new HashMap<String, String>();
+            if (sample.group(2) != null) {
+                LABEL.matcher(sample.group(2)).results().forEach(l -> labels.put(l.group(1), l.group(2)));
+            }
+            String quantile = labels.getOrDefault("quantile", MAXIMUM);
+            double value = Double.parseDouble(sample.group(3));
+            if ("false".equals(labels.get("success"))) {
+                return;
+            }
+            if (sample.group(1).equals(JOURNAL_SYNC)) {
+                syncMillis.merge(quantile, value, Math::max);
+            } else if (sample.group(1).endsWith(USAGE)) {
+                values.merge(USAGE, value, Math::max);
+            } else if (quantile.equals(MAXIMUM)) {
+                values.merge(sample.group(1), value, Double::sum);
+            }
+        });
+        Double status = values.get(SERVER_STATUS);
+        Double percent = values.get(USAGE);
+        return new BookieSignals(
+                status == null
+                        ? Status.UNKNOWN
+                        : status >= 1 ? Status.UP : status == 0 ? Status.READ_ONLY : Status.DOWN,
+                syncMillis,
+                rounded(values.get(FORCE_QUEUE)),
+                rounded(values.get(IN_PROGRESS)),
+                rounded(values.get(UNDER_REPLICATED)),
+                percent == null ? null : (Double) (percent / 100),
+                diskFreeBytes);
+    }
+
+    private static @Nullable Long rounded(@Nullable Double value) {
+        return value == null ? null : Math.round(value);
+    }
+}

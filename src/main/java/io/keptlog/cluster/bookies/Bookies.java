@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.bookies;
+
+import com.github.benmanes.caffeine.cache.Caffeine;
+import com.google.common.collect.Sets;
+import io.keptlog.cluster.support.ClusterErrors;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.QuorumPolicy;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.stream.Collectors;
+import org.apache.bookkeeper.client.BKException;
+import org.apache.bookkeeper.client.BookKeeper;
+import org.apache.bookkeeper.discover.RegistrationClient;
+import org.apache.bookkeeper.meta.LedgerUnderreplicationManager;
+import org.apache.bookkeeper.meta.MetadataClientDriver;
+import org.apache.bookkeeper.meta.UnderreplicatedLedger;
+import org.apache.bookkeeper.net.BookieId;
+import org.apache.bookkeeper.proto.BookieClientImpl;
+import org.apache.bookkeeper.versioning.Versioned;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The registered bookies, and whether they are enough for a new ledger. Thread-safe. Throws QUORUM_UNAVAILABLE if they cannot be listed. */
+public final class Bookies {
+    private static final Logger LOG = LoggerFactory.getLogger(Bookies.class);
+    /** Every partition asks several times a second, and all of them share one request to the metadata store. */
+    private static final long FRESH_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
+    /** BookKeeper's placement tries random bookies, so a second attempt may find what the first did not. */
+    private static final int PLACEMENT_ATTEMPTS = 3;
+
+    private final BookKeeper bookKeeper;
+    private final BookieRacks racks;
+    private final BookieLatencies latencies;
+    /** Bookies that were just found to hold up writes. Long enough for every partition to start a ledger without them. */
+    private final Set<String> stalled = Collections.newSetFromMap(Caffeine.newBuilder()
+            .expireAfterWrite(Duration.ofSeconds(3))
+            .<String, Boolean>build()
+            .asMap());
+
+    private @Nullable Listed listed;
+
+    private record Listed(CompletableFuture<Set<String>> writable, CompletableFuture<Set<String>> live, long atNanos) {}
+
+    public Bookies(BookKeeper bookKeeper, BookieRacks racks, BookieLatencies latencies) {
+        this.bookKeeper = bookKeeper;
+        this.racks = racks;
+        this.latencies = latencies;
+    }
+
+    public BookieRacks racks() {
+        return racks;
+    }
+
+    public BookieLatencies latencies() {
+        return latencies;
+    }
+
+    private RegistrationClient registrations() {
+        return bookKeeper.getMetadataClientDriver().getRegistrationClient();
+    }
+
+    /** The bookies that accept new ledgers. */
+    public Set<String> writable(Deadline deadline) {
+        return ClusterErrors.await(listed().writable(), deadline, "The bookies cannot be listed");
+    }
+
+    /** All registered bookies, writable or not. */
+    public Set<String> live(Deadline deadline) {
+        return ClusterErrors.await(listed().live(), deadline, "The bookies cannot be listed");
+    }
+
+    private synchronized Listed listed() {
+        if (listed == null || System.nanoTime() - listed.atNanos() > FRESH_NANOS) {
+            var writable = registrations().getWritableBookies().thenApply(Bookies::names);
+            var readOnly = registrations().getReadOnlyBookies().thenApply(Bookies::names);
+            listed = new Listed(
+                    writable,
+                    writable.thenCombine(readOnly, (a, b) -> Set.copyOf(Sets.union(a, b))),
+                    System.nanoTime());
+        }
+        return listed;
+    }
+
+    public static List<String> names(List<BookieId> bookies) {
+        return bookies.stream().map(BookieId::toString).toList();
+    }
+
+    private static Set<String> names(Versioned<Set<BookieId>> bookies) {
+        return bookies.getValue().stream().map(BookieId::toString).collect(Collectors.toUnmodifiableSet());
+    }
+
+    /**
+     * Disconnects the bookies whose last add has timed out, and keeps new ledgers away from them for a while. The client gives up such an add, but its
+     * entry stays in the connection's queue, and takes memory there, for as long as the bookie does not read.
+     */
+    public void dropStalled() {
+        for (String bookie : latencies.takeTimedOut()) {
+            BookieId id = BookieId.parse(bookie);
+            avoid(bookie);
+            var connections = ((BookieClientImpl) bookKeeper.getClientCtx().getBookieClient()).lookupClient(id);
+            if (connections != null) {
+                connections.disconnect(false);
+            }
+        }
+    }
+
+    /** Keeps new ledgers away from a bookie that answers in time, but far more slowly than all others. Call this every so often. */
+    public void avoidSlow() {
+        latencies.takeSlow().ifPresent(this::avoid);
+    }
+
+    private void avoid(String bookie) {
+        bookKeeper.getClientCtx().getBookieWatcher().quarantineBookie(BookieId.parse(bookie));
+        stalled.add(bookie);
+    }
+
+    /** Whether a bookie of the ensemble was just found to hold up writes, and a new ledger can do without it. */
+    public boolean canReplaceStalled(List<String> ensemble, QuorumPolicy policy, Set<String> writable) {
+        return !Collections.disjoint(stalled, ensemble) && enough(policy, Sets.difference(writable, stalled));
+    }
+
+    /** {@code host:port} of a bookie's admin server, if it has one. */
+    Optional<String> adminAddress(String bookie, Deadline deadline) throws ExecutionException, TimeoutException {
+        return deadline
+                .get(registrations().getBookieServiceInfo(BookieId.parse(bookie)))
+                .getValue()
+                .getEndpoints()
+                .stream()
+                .filter(e -> "http".equals(e.getProtocol()) && e.getPort() > 0)
+                // By default, a bookie publishes the address that its server listens on, which is any.
+                .map(e -> (e.getHost().equals("0.0.0.0") ? hostOf(bookie) : e.getHost()) + ":" + e.getPort())
+                .findFirst();
+    }
+
+    private static String hostOf(String bookie) {
+        return bookie.substring(0, bookie.lastIndexOf(':'));
+    }
+
+    /** The reason why no ledger can be created now, without a full stop; null if one can. */
+    public @Nullable String shortage(QuorumPolicy policy, Deadline deadline) {
+        Set<String> writable = writable(deadline);
+        if (writable.size() < policy.ensembleSize()) {
+            return "A new ledger needs " + policy.ensembleSize() + " bookies, but only " + writable.size()
+                    + " are available";
+        }
+        if (!racks.policy().enforced()) {
+            return null;
+        }
+        int needed = racksNeeded(policy);
+        int available = racks.of(writable).size();
+        if (available < needed) {
+            return "A new ledger needs bookies in " + needed + " racks, but the available ones are in " + available
+                    + " (bookies without a configured rack count as one rack)";
+        }
+        return canBePlaced(policy)
+                ? null
+                : "A new ledger needs each write set in " + needed + " racks, but no " + policy.ensembleSize()
+                        + " of the " + writable.size() + " available bookies are spread like that";
+    }
+
+    /** How many more writable bookies a new ledger needs, in other racks if those are enforced; 0 if it can be created. */
+    public int missing(QuorumPolicy policy, Deadline deadline) {
+        if (shortage(policy, deadline) == null) {
+            return 0;
+        }
+        Set<String> writable = writable(deadline);
+        int racksMissing = racks.policy().enforced()
+                ? racksNeeded(policy) - racks.of(writable).size()
+                : 0;
+        return Math.max(1, Math.max(policy.ensembleSize() - writable.size(), racksMissing));
+    }
+
+    /** Whether these bookies would be enough for a ledger, by their number and, if enforced, their racks. */
+    public boolean enough(QuorumPolicy policy, Set<String> writable) {
+        return writable.size() >= policy.ensembleSize()
+                && (!racks.policy().enforced() || racks.of(writable).size() >= racksNeeded(policy));
+    }
+
+    private int racksNeeded(QuorumPolicy policy) {
+        return Math.min(racks.policy().minRacksPerWriteQuorum(), policy.writeQuorum());
+    }
+
+    private boolean canBePlaced(QuorumPolicy policy) {
+        for (int i = 0; i < PLACEMENT_ATTEMPTS; i++) {
+            try {
+                bookKeeper
+                        .getClientCtx()
+                        .getPlacementPolicy()
+                        .newEnsemble(
+                                policy.ensembleSize(),
+                                policy.writeQuorum(),
+                                policy.ackQuorum(),
+                                Map.of(),
+                                new HashSet<>());
+                return true;
+            } catch (BKException.BKNotEnoughBookiesException e) {
+                LOG.debug("no ensemble found for {} in attempt {}", policy, i);
+            }
+        }
+        return false;
+    }
+
+    /**
+     * Bookie → number of ledgers that BookKeeper has marked because copies on this bookie are missing.
+     *
+     * @param max how many ledgers are counted
+     */
+    Map<String, Long> underReplicated(int max) {
+        var found = new HashMap<String, Long>();
+        MetadataClientDriver driver = bookKeeper.getMetadataClientDriver();
+        try (LedgerUnderreplicationManager marked =
+                driver.getLedgerManagerFactory().newLedgerUnderreplicationManager()) {
+            Iterator<UnderreplicatedLedger> ledgers = marked.listLedgersToRereplicate(replicas -> true);
+            for (int i = 0; i < max && ledgers.hasNext(); i++) {
+                ledgers.next().getReplicaList().forEach(bookie -> found.merge(bookie, 1L, Long::sum));
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } catch (Exception e) {
+            LOG.debug("the under-replicated ledgers cannot be listed: {}", e.toString());
+        }
+        return found;
+    }
+}

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ledgers;
+
+import io.keptlog.cluster.support.SharedBytes;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.UnpooledByteBufAllocator;
+import io.netty.buffer.UnpooledHeapByteBuf;
+import org.jspecify.annotations.Nullable;
+
+/** The memory that the entries of one partition may take on their way to the bookies. Thread-safe. */
+final class AppendBudget {
+    /** An entry that takes longer shows that a bookie is holding the partition up. */
+    static final int LATE_MILLIS = 250;
+
+    /** An entry counts until its last holder releases it: after the ack quorum has answered, the connection to a slow bookie may still hold it. */
+    private final SharedBytes.Share pendingBytes;
+
+    /** One entry at a time is watched, and should be released by then. */
+    private volatile @Nullable Deadline watchedUntil;
+
+    AppendBudget(SharedBytes.Share pendingBytes) {
+        this.pendingBytes = pendingBytes;
+    }
+
+    void reserve(int bytes) {
+        Deadline until = watchedUntil;
+        boolean late = until != null && until.passed();
+        if (!(late ? pendingBytes.tryTakeSpare(bytes) : pendingBytes.tryTake(bytes))) {
+            throw KeptlogException.retryable(
+                    ErrorCode.SERVER_BUSY,
+                    "The bookies are too slow: too many bytes are waiting to be written, " + pendingBytes.bytes()
+                            + " of them for this partition.",
+                    1);
+        }
+    }
+
+    /** For reserved bytes that never became an entry. */
+    void giveBack(int bytes) {
+        pendingBytes.giveBack(bytes);
+    }
+
+    /** A buffer whose last release gives the reserved memory back. Call with the appender's lock held. */
+    ByteBuf counted(byte[] entry, int reservedBytes) {
+        boolean watched = watchedUntil == null;
+        if (watched) {
+            watchedUntil = Deadline.inMillis(LATE_MILLIS);
+        }
+        return new UnpooledHeapByteBuf(UnpooledByteBufAllocator.DEFAULT, entry, entry.length) {
+            @Override
+            protected void deallocate() {
+                super.deallocate();
+                pendingBytes.giveBack(reservedBytes);
+                if (watched) {
+                    watchedUntil = null;
+                }
+            }
+        };
+    }
+
+    boolean wasShort() {
+        return pendingBytes.wasShort();
+    }
+}

@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ledgers;
+
+import com.github.benmanes.caffeine.cache.Cache;
+import com.github.benmanes.caffeine.cache.Caffeine;
+import io.keptlog.cluster.ledgers.StoredFrame.Place;
+import io.keptlog.cluster.support.ClusterErrors;
+import io.keptlog.cluster.support.SharedBytes;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
+import org.apache.bookkeeper.client.BKException;
+import org.apache.bookkeeper.client.api.LedgerEntries;
+import org.apache.bookkeeper.client.api.LedgerEntry;
+import org.apache.bookkeeper.client.api.ReadHandle;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Reads a partition's entries from the bookies and checks them. Fences nobody. The caller must know which entries are confirmed, because the handles of an
+ * open ledger do not. Thread-safe.
+ */
+final class EntryReader implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(EntryReader.class);
+    private static final int SMALL_FRAME_BYTES = 64 << 10;
+    /** So many entries are read without knowing their size. */
+    private static final int FEW_ENTRIES = 4;
+
+    private static final int READ_BYTES = 4 << 20;
+
+    private final LedgerClient client;
+    private final long incarnation;
+    private final SharedBytes.Share memory;
+    /** The largest frame that was read so far. */
+    private volatile int largestFrame = SMALL_FRAME_BYTES;
+
+    /** Small frames that were read ahead, until they are asked for. */
+    private final Map<Place, StoredFrame> readAhead = new ConcurrentHashMap<>();
+
+    private volatile boolean closed;
+
+    private final Cache<Long, CompletableFuture<ReadHandle>> handles = Caffeine.newBuilder()
+            .maximumSize(8)
+            .expireAfterAccess(Duration.ofMinutes(1))
+            .executor(Runnable::run)
+            .<Long, CompletableFuture<ReadHandle>>removalListener(
+                    (ledgerId, handle, why) -> close(Objects.requireNonNull(handle)))
+            .build();
+
+    EntryReader(LedgerClient client, long incarnation, SharedBytes.Share memory) {
+        this.client = client;
+        this.incarnation = incarnation;
+        this.memory = memory;
+    }
+
+    /** Reads that still use the handle complete all the same. */
+    private static void close(CompletableFuture<ReadHandle> handle) {
+        var ignored = handle.thenCompose(ReadHandle::closeAsync);
+    }
+
+    /**
+     * An entry as it was read.
+     *
+     * @param ledgerBytes length of the ledger up to the end of this entry
+     */
+    private record Measured(StoredFrame frame, long ledgerBytes) {}
+
+    /** Reads a confirmed entry before it is needed. A failure is left to the read that needs it. */
+    void readAhead(Place place, Deadline deadline) {
+        try {
+            StoredFrame frame = one(place.ledgerId(), place.entryId(), deadline);
+            if (frame.lengthBytes() <= SMALL_FRAME_BYTES) {
+                readAhead.put(place, frame);
+            }
+        } catch (KeptlogException e) {
+            LOG.debug("{} was not read ahead: {}", place, e.reason());
+        } finally {
+            if (closed) {
+                close();
+            }
+        }
+    }
+
+    StoredFrame one(long ledgerId, long entryId, Deadline deadline) {
+        StoredFrame early = readAhead.remove(new Place(ledgerId, entryId));
+        if (early != null) {
+            return early;
+        }
+        return read(ledgerId, entryId, entryId, largestFrame, deadline)
+                .getFirst()
+                .frame();
+    }
+
+    /**
+     * Reads consecutive entries, or only the first one if all of them would take too much memory.
+     *
+     * @param last inclusive
+     * @throws KeptlogException see {@link #read}
+     */
+    List<StoredFrame> range(long ledgerId, long first, long last, Deadline deadline) {
+        if (last - first < FEW_ENTRIES) {
+            return frames(read(ledgerId, first, last, (last - first + 1) * largestFrame, deadline));
+        }
+        Measured begin = read(ledgerId, first, first, largestFrame, deadline).getFirst();
+        Measured end = read(ledgerId, last, last, largestFrame, deadline).getFirst();
+        long between = end.ledgerBytes() - end.frame().lengthBytes() - begin.ledgerBytes();
+        if (between > READ_BYTES) {
+            return List.of(begin.frame());
+        }
+        var all = new ArrayList<StoredFrame>();
+        all.add(begin.frame());
+        all.addAll(frames(read(ledgerId, first + 1, last - 1, between, deadline)));
+        all.add(end.frame());
+        return all;
+    }
+
+    private static List<StoredFrame> frames(List<Measured> entries) {
+        return entries.stream().map(Measured::frame).toList();
+    }
+
+    /**
+     * @param last inclusive
+     * @param bytes the expected size
+     * @throws KeptlogException PARTITION_DAMAGED, QUORUM_UNAVAILABLE (no bookie that has an entry answers), PARTITION_READ_TIMEOUT,
+     *     SERVER_BUSY
+     */
+    private List<Measured> read(long ledgerId, long first, long last, long bytes, Deadline deadline) {
+        if (!memory.take(bytes, deadline)) {
+            throw ReadMemory.noMemory();
+        }
+        try {
+            ReadHandle handle = deadline.get(handles.get(ledgerId, id -> client.openLedger(id, false)));
+            var frames = new ArrayList<Measured>();
+            try (LedgerEntries entries = deadline.get(handle.readUnconfirmedAsync(first, last))) {
+                for (LedgerEntry entry : entries) {
+                    var frame = StoredFrame.parse(
+                            entry.getEntryBytes(), new Place(ledgerId, entry.getEntryId()), incarnation);
+                    largestFrame = Math.max(largestFrame, frame.lengthBytes());
+                    frames.add(new Measured(frame, entry.getLength()));
+                }
+            }
+            return frames;
+        } catch (TimeoutException e) {
+            handles.invalidate(ledgerId);
+            throw new KeptlogException(
+                    ErrorCode.PARTITION_READ_TIMEOUT,
+                    "Entries " + first + " to " + last + " of ledger " + ledgerId + " did not arrive in time.");
+        } catch (ExecutionException e) {
+            handles.invalidate(ledgerId);
+            String what = "Entries " + first + " to " + last + " of ledger " + ledgerId;
+            // Only these two are damage. A bookie may also answer "no such entry" for a corrupt copy
+            // (https://github.com/apache/bookkeeper/issues/2908).
+            if (e.getCause() instanceof BKException.BKDigestMatchException) {
+                throw damaged(what + ": every copy has a wrong checksum.", e);
+            }
+            if (e.getCause() instanceof BKException.BKNoSuchLedgerExistsOnMetadataServerException) {
+                throw damaged(what + ": BookKeeper does not know the ledger any more.", e);
+            }
+            throw ClusterErrors.unavailable(what + " cannot be read", e);
+        } finally {
+            memory.giveBack(bytes);
+        }
+    }
+
+    private static KeptlogException damaged(String reason, Exception cause) {
+        return KeptlogException.causedBy(cause, ErrorCode.PARTITION_DAMAGED, reason);
+    }
+
+    /** Closes ledgers that nobody reads, and forgets what was read ahead in vain. */
+    void trimCaches() {
+        handles.cleanUp();
+        readAhead.clear();
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        handles.invalidateAll();
+    }
+}

@@ -1,0 +1,302 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ledgers;
+
+import com.github.benmanes.caffeine.cache.Cache;
+import com.github.benmanes.caffeine.cache.Caffeine;
+import io.keptlog.cluster.bookies.BookieLatencies;
+import io.keptlog.cluster.bookies.BookieRacks;
+import io.keptlog.cluster.bookies.BookieTls;
+import io.keptlog.cluster.bookies.Bookies;
+import io.keptlog.cluster.bookies.RackPolicy;
+import io.keptlog.cluster.metadata.ClusterMetadata;
+import io.keptlog.cluster.support.ClusterErrors;
+import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.QuorumPolicy;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import javax.net.ssl.SSLContext;
+import org.apache.bookkeeper.client.BKException;
+import org.apache.bookkeeper.client.BookKeeper;
+import org.apache.bookkeeper.client.BookKeeperAdmin;
+import org.apache.bookkeeper.client.ClientContext;
+import org.apache.bookkeeper.client.api.DigestType;
+import org.apache.bookkeeper.client.api.LedgerMetadata;
+import org.apache.bookkeeper.client.api.ReadHandle;
+import org.apache.bookkeeper.client.api.WriteHandle;
+import org.apache.bookkeeper.conf.ClientConfiguration;
+import org.apache.bookkeeper.mledger.ManagedLedgerInfo;
+import org.apache.bookkeeper.net.BookieId;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** This broker's BookKeeper client: single ledgers, and what BookKeeper's metadata says about them. Thread-safe; every wait has a deadline. */
+public final class LedgerClient implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(LedgerClient.class);
+    /** Managed ledgers and read handles must use the same. */
+    static final DigestType DIGEST = DigestType.CRC32C;
+
+    public static final byte[] NO_PASSWORD = new byte[0];
+
+    private final ClientConfiguration conf = new ClientConfiguration();
+    private final BookKeeper bookKeeper;
+    private final Bookies bookies;
+    private final ManagedLedgers managedLedgers;
+    private final Cache<Long, QuorumPolicy> policies =
+            Caffeine.newBuilder().maximumSize(10_000).build();
+
+    /**
+     * @param bookKeeperUri for example {@code zk+hierarchical://127.0.0.1:2181/ledgers}
+     * @param addTimeoutSeconds a bookie that has not answered an add by then is replaced; must be below the deadline of a produce
+     */
+    public LedgerClient(
+            ClusterMetadata metadata,
+            String bookKeeperUri,
+            int addTimeoutSeconds,
+            RackPolicy rackPolicy,
+            @Nullable SSLContext tls)
+            throws Exception {
+        conf.setMetadataServiceUri(bookKeeperUri);
+        if (tls != null) {
+            BookieTls.configure(conf, tls);
+        }
+        conf.setAddEntryTimeout(addTimeoutSeconds);
+        conf.setReadEntryTimeout(addTimeoutSeconds);
+        conf.setTimeoutMonitorIntervalSec(1);
+        conf.setStickyReadsEnabled(true);
+        // By default, a ledger takes 5,000 entries a second, and the thread that other ledgers share sleeps for it.
+        conf.setThrottleValue(0);
+        // Without a spare for a dead bookie, a ledger goes on as long as its write sets still reach Qa. LedgerLog then
+        // starts the next ledger on a complete ensemble.
+        conf.setDelayEnsembleChange(true);
+        conf.setClientConnectTimeoutMillis(2_000);
+        conf.setUseV2WireProtocol(true);
+        conf.setNumIOThreads(2);
+        conf.setNumWorkerThreads(4);
+        // New ensembles avoid a bookie that keeps failing for a while.
+        conf.enableBookieHealthCheck();
+        conf.setBookieHealthCheckInterval(5, TimeUnit.SECONDS);
+        conf.setBookieErrorThresholdPerInterval(3);
+        conf.setBookieQuarantineTime(30, TimeUnit.SECONDS);
+        // Otherwise the client does not count bookies separately.
+        conf.setLimitStatsLogging(false);
+        var racks = new BookieRacks(metadata, rackPolicy);
+        racks.reload();
+        racks.configure(conf);
+        var latencies = new BookieLatencies(Duration.ofSeconds(addTimeoutSeconds), System::nanoTime);
+        bookKeeper = BookKeeper.forConfig(conf).statsLogger(latencies).build();
+        bookies = new Bookies(bookKeeper, racks, latencies);
+        managedLedgers = new ManagedLedgers(metadata.store(), bookKeeper);
+    }
+
+    public Bookies bookies() {
+        return bookies;
+    }
+
+    ManagedLedgers managedLedgers() {
+        return managedLedgers;
+    }
+
+    /** For asking single bookies, which the client's own interface does not offer. */
+    public ClientContext context() {
+        return bookKeeper.getClientCtx();
+    }
+
+    /** Copies everything that a lost bookie had of a closed ledger to another bookie, which takes its place. */
+    public CompletableFuture<Void> replicate(long ledgerId, String lostBookie) {
+        var done = new CompletableFuture<Void>();
+        new BookKeeperAdmin(bookKeeper, conf)
+                .asyncRecoverBookieData(
+                        ledgerId,
+                        Set.of(BookieId.parse(lostBookie)),
+                        false,
+                        true,
+                        (code, context) -> answer(done, code, null),
+                        null);
+        return done;
+    }
+
+    /** All ledgers of the cluster with entries on a bookie. */
+    public CompletableFuture<SortedMap<Long, LedgerMetadata>> ledgersOn(BookieId bookie) {
+        var found = new CompletableFuture<SortedMap<Long, LedgerMetadata>>();
+        new BookKeeperAdmin(bookKeeper, conf)
+                .asyncGetLedgersContainBookies(Set.of(bookie), (code, ledgers) -> answer(found, code, ledgers));
+        return found;
+    }
+
+    /**
+     * Passes the outcome of one of BookKeeper's callbacks on to a future.
+     *
+     * @param code of {@link BKException.Code}
+     */
+    public static <T> void answer(CompletableFuture<T> future, int code, @Nullable T result) {
+        if (code == BKException.Code.OK) {
+            future.complete(result);
+        } else {
+            future.completeExceptionally(BKException.create(code));
+        }
+    }
+
+    /**
+     * @param recover fences the ledger's writer and closes the ledger at the last entry that the quorum has
+     */
+    public CompletableFuture<ReadHandle> openLedger(long ledgerId, boolean recover) {
+        return bookKeeper
+                .newOpenLedgerOp()
+                .withRecovery(recover)
+                .withLedgerId(ledgerId)
+                .withDigestType(DIGEST)
+                .withPassword(NO_PASSWORD)
+                .execute();
+    }
+
+    /**
+     * @param owner is stored with the ledger, to tell people what it belongs to
+     */
+    CompletableFuture<WriteHandle> createLedger(QuorumPolicy policy, byte[] owner) {
+        return bookKeeper
+                .newCreateLedgerOp()
+                .withEnsembleSize(policy.ensembleSize())
+                .withWriteQuorumSize(policy.writeQuorum())
+                .withAckQuorumSize(policy.ackQuorum())
+                .withDigestType(DIGEST)
+                .withPassword(NO_PASSWORD)
+                .withCustomMetadata(Map.of("keptlog", owner))
+                .execute();
+    }
+
+    /** Completes normally if the ledger does not exist. */
+    CompletableFuture<Void> deleteLedger(long ledgerId) {
+        return bookKeeper.newDeleteLedgerOp().withLedgerId(ledgerId).execute().exceptionallyCompose(e -> {
+            Throwable cause = e.getCause() == null ? e : e.getCause();
+            return isMissing(cause) ? CompletableFuture.completedFuture(null) : CompletableFuture.failedFuture(cause);
+        });
+    }
+
+    /** Whether a ledger does not exist. */
+    static boolean isMissing(@Nullable Throwable cause) {
+        return cause instanceof BKException.BKNoSuchLedgerExistsException
+                || cause instanceof BKException.BKNoSuchLedgerExistsOnMetadataServerException;
+    }
+
+    /** Whether a read failed because no bookie has the entry. BookKeeper's client returns these errors only if no bookie has failed in another way. */
+    static boolean isAbsentFromBookies(@Nullable Throwable cause) {
+        return cause instanceof BKException.BKNoSuchEntryException
+                || cause instanceof BKException.BKNoSuchLedgerExistsException;
+    }
+
+    private LedgerMetadata metadata(long ledgerId, Deadline deadline) throws ExecutionException, TimeoutException {
+        return deadline.get(bookKeeper.getLedgerManager().readLedgerMetadata(ledgerId))
+                .getValue();
+    }
+
+    /** Null if BookKeeper does not know the ledger. */
+    @Nullable
+    LedgerMetadata find(long ledgerId, Deadline deadline) {
+        try {
+            return metadata(ledgerId, deadline);
+        } catch (ExecutionException | TimeoutException e) {
+            if (isMissing(e.getCause())) {
+                return null;
+            }
+            throw ClusterErrors.unavailable("Ledger " + ledgerId + " cannot be looked up", e);
+        }
+    }
+
+    /** The policy that a ledger was created with. */
+    QuorumPolicy policy(long ledgerId, Deadline deadline) {
+        QuorumPolicy known = policies.getIfPresent(ledgerId);
+        if (known != null) {
+            return known;
+        }
+        try {
+            QuorumPolicy policy = policy(metadata(ledgerId, deadline));
+            policies.put(ledgerId, policy);
+            return policy;
+        } catch (ExecutionException | TimeoutException e) {
+            throw ClusterErrors.unavailable("Ledger " + ledgerId + " cannot be looked up", e);
+        }
+    }
+
+    public static QuorumPolicy policy(LedgerMetadata ledger) {
+        return new QuorumPolicy(ledger.getEnsembleSize(), ledger.getWriteQuorumSize(), ledger.getAckQuorumSize());
+    }
+
+    /** First entry → the bookies that store the entries from there on. */
+    public static Map<Long, List<String>> ensembles(LedgerMetadata ledger) {
+        var found = new TreeMap<Long, List<String>>();
+        ledger.getAllEnsembles()
+                .forEach((first, bookies) -> found.put(
+                        first, bookies.stream().map(BookieId::toString).toList()));
+        return found;
+    }
+
+    /**
+     * Looks ledgers up in BookKeeper's metadata.
+     *
+     * @param entries confirmed entries by ledger; those of other ledgers count as 0
+     */
+    public List<LedgerReplication> ledgers(Collection<Long> ledgerIds, Map<Long, Long> entries, Deadline deadline) {
+        return ledgerIds.stream()
+                .map(id -> ledger(id, entries.getOrDefault(id, 0L), deadline))
+                .toList();
+    }
+
+    private LedgerReplication ledger(long ledgerId, long entries, Deadline deadline) {
+        LedgerMetadata found = find(ledgerId, deadline);
+        return found == null
+                ? new LedgerReplication(ledgerId, null, entries, false, Map.of())
+                : new LedgerReplication(ledgerId, policy(found), entries, !found.isClosed(), ensembles(found));
+    }
+
+    /**
+     * The ledgers of a managed ledger, whether or not anybody can open it. Fences nobody. While it is open, its owner may have confirmed more
+     * entries than this says.
+     */
+    public List<LedgerReplication> storedLedgers(String managedLedger, Deadline deadline) {
+        ManagedLedgerInfo info = managedLedgers.info(managedLedger, deadline);
+        var found = new ArrayList<LedgerReplication>();
+        for (ManagedLedgerInfo.LedgerInfo one : info == null ? List.<ManagedLedgerInfo.LedgerInfo>of() : info.ledgers) {
+            // The entries of the last ledger are counted when it is closed.
+            long entries =
+                    one.entries == null || one.entries == 0 ? confirmedEntries(one.ledgerId, deadline) : one.entries;
+            found.add(ledger(one.ledgerId, entries, deadline));
+        }
+        return List.copyOf(found);
+    }
+
+    /** As far as the bookies know; 0 if none answers. */
+    private long confirmedEntries(long ledgerId, Deadline deadline) {
+        try {
+            ReadHandle handle = deadline.get(openLedger(ledgerId, false));
+            var ignored = handle.closeAsync();
+            return handle.getLastAddConfirmed() + 1;
+        } catch (ExecutionException | TimeoutException e) {
+            return 0;
+        }
+    }
+
+    /** Ledgers that are still open are recovered by their next owner. */
+    @Override
+    public void close() {
+        managedLedgers.close();
+        try {
+            bookKeeper.close();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } catch (BKException e) {
+            LOG.info("The connection to the bookies was not closed cleanly: {}", e.toString());
+        }
+    }
+}

@@ -1,0 +1,278 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ledgers;
+
+import io.keptlog.cluster.bookies.BookieMonitor;
+import io.keptlog.cluster.bookies.Bookies;
+import io.keptlog.cluster.ledgers.StoredFrame.Place;
+import io.keptlog.cluster.support.ClusterErrors;
+import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability;
+import io.keptlog.domain.Durability.Evidence;
+import io.keptlog.domain.Durability.Visibility;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Limits;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.storage.PartitionLog.Appended;
+import io.keptlog.storage.PartitionLog.LogStatus;
+import io.keptlog.storage.TailWatch;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
+import java.util.function.LongConsumer;
+import java.util.function.Supplier;
+import org.apache.bookkeeper.client.LedgerHandle;
+import org.apache.bookkeeper.mledger.impl.ManagedLedgerImpl;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The log of a partition that this broker owns, in a managed ledger. An append returns when the ack quorum has the batch, and readers see only what the quorum
+ * has. After a crash, {@link PartitionStorage} finds all of that on the next owner. Thread-safe. Throws NOT_PRIMARY after another broker has taken
+ * over; nothing was stored then.
+ */
+public final class LedgerLog extends OwnedLog {
+
+    private static final Logger LOG = LoggerFactory.getLogger(LedgerLog.class);
+
+    private final LedgerClient client;
+    private final BookieMonitor bookieMonitor;
+    private final LongConsumer recordLedger;
+    private final ManagedLedgerImpl ledger;
+    private final LedgerAppender appender;
+    private final LedgerRoller roller;
+    private final ProducerSnapshots producers;
+
+    private volatile long newestRecordedLedger = -1;
+
+    /**
+     * @param recordLedger stores that a ledger has messages, as evidence for the next opening
+     */
+    LedgerLog(
+            PartitionSpec spec,
+            LedgerClient client,
+            BookieMonitor bookieMonitor,
+            LongConsumer recordLedger,
+            ManagedLedgerImpl ledger,
+            LedgerAppender appender,
+            LedgerRoller roller,
+            LedgerReader reader,
+            ProducerSnapshots producers,
+            long firstOffset,
+            Gap.Reason trimReason) {
+        super(spec, reader, appender.epoch(), firstOffset, trimReason);
+        this.client = client;
+        this.bookieMonitor = bookieMonitor;
+        this.recordLedger = recordLedger;
+        this.ledger = ledger;
+        this.appender = appender;
+        this.roller = roller;
+        this.producers = producers;
+    }
+
+    private static Deadline readDeadline() {
+        return Deadline.inMillis(Limits.LEDGER_READ_MAX_MILLIS);
+    }
+
+    @Override
+    public Appended append(MessageBatch batch, Deadline deadline) {
+        // Refused before anything is stored. awaitPersisted checks the bookies that have stored it.
+        if (spec().options().durability() == Durability.PERSISTED) {
+            bookieMonitor.requireSynced(roller.ensemble());
+        }
+        if (batch.producer() != null) {
+            producers.requireSnapshot(appender);
+        }
+        return appender.append(batch, deadline, place -> place == null ? this : new ConfirmedAppend(place), frame -> {
+            roller.stored(frame);
+            producers.passed(frame);
+        });
+    }
+
+    /** Remembers where a batch is. To find it by its offset may take many reads from the bookies. */
+    private final class ConfirmedAppend implements LedgerSyncTarget {
+        private final Place place;
+
+        ConfirmedAppend(Place place) {
+            this.place = place;
+        }
+
+        @Override
+        public Evidence awaitReplicated(long end, Deadline deadline) {
+            return evidence(end, () -> place, deadline);
+        }
+
+        @Override
+        public long persistedEnd() {
+            return LedgerLog.this.persistedEnd();
+        }
+    }
+
+    @Override
+    public Evidence awaitReplicated(long end, Deadline deadline) {
+        if (!appender.awaitConfirmed(end, deadline)) {
+            throw new KeptlogException(
+                    ErrorCode.PRODUCE_TIMEOUT,
+                    "Not enough bookies confirmed offset " + (end - 1) + " in time; it may be stored.");
+        }
+        return evidence(end, () -> reader.find(end - 1, deadline), deadline);
+    }
+
+    private Evidence evidence(long end, Supplier<Place> place, Deadline deadline) {
+        try {
+            return end <= firstOffset() ? Evidence.ON_STABLE_STORAGE : evidence(place.get(), deadline);
+        } catch (KeptlogException e) {
+            throw ClusterErrors.afterAppend(e);
+        }
+    }
+
+    private Evidence evidence(Place place, Deadline deadline) {
+        LedgerHandle open = ledger.getCurrentLedger();
+        boolean isOpen = open != null && open.getId() == place.ledgerId();
+        List<String> bookies = isOpen
+                ? Bookies.names(open.getLedgerMetadata().getEnsembleAt(place.entryId()))
+                : client.ledgers(List.of(place.ledgerId()), entries(), deadline)
+                        .getFirst()
+                        .bookiesOf(place.entryId());
+        int copies = isOpen
+                ? open.getLedgerMetadata().getAckQuorumSize()
+                : client.policy(place.ledgerId(), deadline).ackQuorum();
+        Durability reached = bookieMonitor.allSynced(bookies) ? Durability.PERSISTED : Durability.REPLICATED;
+        return new Evidence(reached, Evidence.StoredIn.ACK_QUORUM, copies, place.ledgerId(), place.entryId());
+    }
+
+    @Override
+    public long persistedEnd() {
+        return appender.confirmedEnd();
+    }
+
+    @Override
+    public TailWatch watch(Visibility visibility) {
+        return appender.watch();
+    }
+
+    @Override
+    public LogStatus status() {
+        return status(
+                ledger.getTotalSize(),
+                switch (appender.state()) {
+                    case OPEN, DRAINING -> LogStatus.State.OPEN;
+                    case STALLED -> LogStatus.State.READ_ONLY;
+                    case FENCED -> LogStatus.State.FENCED;
+                    case CLOSED -> LogStatus.State.CLOSED;
+                });
+    }
+
+    /** All ledgers of this partition, and the bookies that store them. */
+    public List<LedgerReplication> ledgers() {
+        return client.ledgers(ledger.getLedgersInfo().keySet(), entries(), readDeadline());
+    }
+
+    /** The ledger that takes appends; null before the first one. */
+    public @Nullable Long openLedger() {
+        return roller.openLedger();
+    }
+
+    /** The bookies of the open ledger; empty before the first one. */
+    public List<String> ensemble() {
+        return roller.ensemble();
+    }
+
+    @Override
+    public List<SealedSegment> sealedSegments() {
+        var sizes = new TreeMap<Long, Long>();
+        ledger.getLedgersInfo().values().forEach(info -> sizes.put(info.getLedgerId(), info.getSize()));
+        return reader.sealedSegments(openLedger(), sizes);
+    }
+
+    @Override
+    public synchronized List<SealedSegment> deleteSegments(long endOffset, Gap.Reason reason) {
+        List<SealedSegment> deleted = sealedSegments().stream()
+                .filter(s -> s.endOffset() <= endOffset)
+                .toList();
+        if (deleted.isEmpty()) {
+            return deleted;
+        }
+        long newFirst = deleted.getLast().endOffset();
+        producers.requireSnapshotUpTo(newFirst, appender);
+        var deadline = Deadline.inMillis(Limits.LEDGER_OPEN_MAX_MILLIS);
+        Place last = reader.find(newFirst - 1, deadline);
+        // Moved first, so that readers are told of a gap and not of damage.
+        trimmed(newFirst, reason);
+        try {
+            var tail = new TrimmedTail(appender.confirmedChain(), newFirst, reason);
+            ManagedLedgers.trim(ledger, last, tail.properties(), deadline);
+        } catch (ExecutionException | TimeoutException e) {
+            throw ClusterErrors.unavailable("The oldest ledgers cannot be deleted", e);
+        }
+        reader.forgetBefore(newFirst);
+        return deleted;
+    }
+
+    /** Whether the log can take no more appends until it is opened again. */
+    public boolean lost() {
+        return appender.state() == LedgerAppender.State.FENCED;
+    }
+
+    /**
+     * The owner calls this about once a second. Continues after failed writes and rolls the ledger when it is time.
+     *
+     * @param policy of the next ledger
+     */
+    public void maintain(QuorumPolicy policy) {
+        if (appender.wasShortOfMemory()) {
+            client.bookies().dropStalled();
+        }
+        Deadline deadline = readDeadline();
+        String shortage = client.bookies().shortage(policy, deadline);
+        appender.resume(shortage);
+        roller.maintain(policy, shortage == null, deadline);
+        producers.snapshotWhenDue(appender);
+
+        recordNewestLedger();
+    }
+
+    private void recordNewestLedger() {
+        Place last = reader.lastConfirmed();
+        if (last.entryId() >= 0 && last.ledgerId() > newestRecordedLedger) {
+            recordLedger.accept(last.ledgerId());
+            newestRecordedLedger = last.ledgerId();
+        }
+    }
+
+    /** Ends the open ledger now, or with the next append if one is in flight. Does nothing if the next ledger cannot be created. */
+    public void endLedger() {
+        roller.endLedger();
+    }
+
+    /** Prepares for the next owner, then refuses new appends. Returns whether those in flight were answered in time. */
+    public boolean drain(Deadline deadline) {
+        producers.snapshotBeforeHandover(appender);
+        recordNewestLedgerIfPossible();
+        appender.close();
+        boolean idle = appender.awaitIdle(deadline);
+        recordNewestLedgerIfPossible();
+        return idle;
+    }
+
+    private void recordNewestLedgerIfPossible() {
+        try {
+            recordNewestLedger();
+        } catch (KeptlogException e) {
+            LOG.info("partition {}: its newest ledger could not be recorded: {}", spec().ref(), e.reason());
+        }
+    }
+
+    @Override
+    public void close() {
+        appender.close();
+        reader.close();
+        ManagedLedgers.close(ledger, readDeadline());
+    }
+}

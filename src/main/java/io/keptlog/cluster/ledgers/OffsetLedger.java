@@ -1,0 +1,492 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ledgers;
+
+import io.keptlog.cluster.bookies.BookieMonitor;
+import io.keptlog.cluster.metadata.ClusterMetadata;
+import io.keptlog.cluster.support.ClusterErrors;
+import io.keptlog.domain.ConsumerKey;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability;
+import io.keptlog.domain.Durability.Evidence;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Limits;
+import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.storage.ConsumerNameWords;
+import io.keptlog.storage.OffsetStore.ConsumerOffset;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.OptionalLong;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongConsumer;
+import java.util.function.Supplier;
+import org.apache.bookkeeper.client.api.LedgerEntries;
+import org.apache.bookkeeper.client.api.LedgerEntry;
+import org.apache.bookkeeper.client.api.ReadHandle;
+import org.apache.bookkeeper.client.api.WriteHandle;
+import org.apache.bookkeeper.net.BookieId;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The consumer offsets of one partition: a map in memory, and a ledger with a snapshot and all changes since. A value in the metadata store names the ledger. Each
+ * opening, and each change after {@value #ENTRIES_MAX} entries, writes a snapshot to a new ledger, switches the name by compare-and-set and deletes the old
+ * ledger. A former owner's ledger is fenced before it is read. There is no ledger before the first write. Thread-safe.
+ *
+ * <p>After a failed write, the outcome of all unanswered writes is unknown, and {@link #broken} says that the offsets must be opened again.
+ */
+public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
+    private static final int ENTRIES_MAX = 20_000;
+    private static final int ENTRIES_PER_READ = 500;
+    private static final int OPEN_WAIT_MILLIS = 20_000;
+
+    private final LedgerClient client;
+    private final ClusterMetadata metadata;
+    private final String path;
+    private final QuorumPolicy policy;
+    private final BookieMonitor bookieMonitor;
+    private final AtomicLong numbers;
+    private final long firstNumber;
+    private final ReentrantLock lock = new ReentrantLock();
+    private final Condition changed = lock.newCondition();
+
+    // Guarded by the lock.
+    private final Map<ConsumerKey, ConsumerOffset> offsets = new HashMap<>();
+    /** The number of each consumer's last change, until it is confirmed. */
+    private final Map<ConsumerKey, Long> unconfirmed = new HashMap<>();
+
+    private @Nullable Pointer pointer;
+    private @Nullable WriteHandle ledger;
+    private long confirmed;
+    private long newest;
+    private long entries;
+    private long lastEntryId = -1;
+    private boolean broken;
+    private boolean closing;
+
+    /** The stored name of the ledger. */
+    private record Pointer(long ledgerId, long version) {
+        static @Nullable Pointer read(ClusterMetadata metadata, String path) {
+            ClusterMetadata.Value value = metadata.get(path);
+            return value == null ? null : new Pointer(Long.parseLong(value.text()), value.version());
+        }
+    }
+
+    /**
+     * Fences the former owner and reads its offsets.
+     *
+     * @param numbers gives every write of this broker a different number
+     * @param lost is told the ledger if its bookies have nothing of it, before the offsets start again empty
+     */
+    public OffsetLedger(
+            LedgerClient client,
+            ClusterMetadata metadata,
+            String partition,
+            QuorumPolicy policy,
+            BookieMonitor bookieMonitor,
+            AtomicLong numbers,
+            LongConsumer lost) {
+        this.client = client;
+        this.metadata = metadata;
+        this.path = path(partition);
+        this.policy = policy;
+        this.bookieMonitor = bookieMonitor;
+        this.numbers = numbers;
+        this.firstNumber = numbers.incrementAndGet();
+        this.confirmed = firstNumber;
+        this.newest = firstNumber;
+        this.pointer = Pointer.read(metadata, path);
+        if (pointer != null) {
+            takeOver(pointer, recover(pointer.ledgerId(), lost, Deadline.inMillis(OPEN_WAIT_MILLIS)));
+        }
+    }
+
+    /** With too few bookies for a new ledger, the offsets can still be read. A new version of the name then stops the former owner from starting one. */
+    private void takeOver(Pointer former, boolean recovered) {
+        try {
+            startLedger();
+        } catch (KeptlogException e) {
+            if (!recovered || e.code() != ErrorCode.QUORUM_UNAVAILABLE) {
+                throw e;
+            }
+            byte[] same = Long.toString(former.ledgerId()).getBytes(StandardCharsets.UTF_8);
+            long version = metadata.replace(path, same, former.version()).orElseThrow(ClusterErrors::notPrimary);
+            pointer = new Pointer(former.ledgerId(), version);
+        }
+    }
+
+    private static String path(String partition) {
+        return ClusterMetadata.ROOT + "/offsets/" + partition;
+    }
+
+    /** Returns false if the offsets are lost. */
+    private boolean recover(long ledgerId, LongConsumer lost, Deadline deadline) {
+        try {
+            ReadHandle handle = deadline.get(client.openLedger(ledgerId, true));
+            long last = handle.getLastAddConfirmed();
+            // Its snapshot was confirmed before it was named, so it was not empty.
+            if (last < 0 || (isAbsent(handle, 0, deadline) && isAbsent(handle, last, deadline))) {
+                lost.accept(ledgerId);
+                last = -1;
+            }
+            for (long at = 0; at <= last; at += ENTRIES_PER_READ) {
+                long to = Math.min(last, at + ENTRIES_PER_READ - 1);
+                try (LedgerEntries read = deadline.get(handle.readAsync(at, to))) {
+                    for (LedgerEntry entry : read) {
+                        OffsetRecord.apply(entry.getEntryBytes(), offsets);
+                    }
+                }
+            }
+            var ignored = handle.closeAsync();
+            return last >= 0;
+        } catch (ExecutionException | TimeoutException e) {
+            throw ClusterErrors.unavailable("The consumer offsets cannot be read", e);
+        }
+    }
+
+    private static boolean isAbsent(ReadHandle ledger, long entryId, Deadline deadline)
+            throws ExecutionException, TimeoutException {
+        try {
+            deadline.get(ledger.readAsync(entryId, entryId)).close();
+            return false;
+        } catch (ExecutionException e) {
+            if (LedgerClient.isAbsentFromBookies(e.getCause())) {
+                return true;
+            }
+            throw e;
+        }
+    }
+
+    /** Replaces the present ledger by a new one that begins with a snapshot. */
+    private void startLedger() {
+        var deadline = Deadline.inMillis(OPEN_WAIT_MILLIS);
+        WriteHandle fresh;
+        try {
+            fresh = deadline.get(client.createLedger(policy, path.getBytes(StandardCharsets.UTF_8)));
+            deadline.get(fresh.appendAsync(OffsetRecord.snapshot(offsets.values())));
+        } catch (ExecutionException | TimeoutException e) {
+            throw ClusterErrors.unavailable("No ledger can be created for the consumer offsets", e);
+        }
+        Pointer former = pointer;
+        Pointer moved = movePointer(fresh.getId());
+        if (moved == null) {
+            broken = true;
+            var ignored = client.deleteLedger(fresh.getId());
+            throw ClusterErrors.notPrimary("Another broker has taken over the consumer offsets.");
+        }
+        pointer = moved;
+        ledger = fresh;
+        // The snapshot includes every write before it, whether or not that was answered.
+        confirmed = newest;
+        entries = 1;
+        lastEntryId = 0;
+        if (former != null) {
+            // A crash before this leaves a small ledger that nothing refers to.
+            var ignored = client.deleteLedger(former.ledgerId());
+        }
+    }
+
+    /** Returns null if another broker has moved it meanwhile. */
+    private @Nullable Pointer movePointer(long ledgerId) {
+        byte[] bytes = Long.toString(ledgerId).getBytes(StandardCharsets.UTF_8);
+        OptionalLong version = metadata.replaceByUnique(path, bytes, pointer == null ? -1 : pointer.version());
+        return version.isPresent() ? new Pointer(ledgerId, version.getAsLong()) : null;
+    }
+
+    /** Forgets the offsets of a deleted partition. Returns the ledger to delete, or null. */
+    static @Nullable Long remove(ClusterMetadata metadata, String partition) {
+        Pointer pointer = Pointer.read(metadata, path(partition));
+        metadata.delete(path(partition));
+        return pointer == null ? null : pointer.ledgerId();
+    }
+
+    private <T> T locked(Supplier<T> action) {
+        lock.lock();
+        try {
+            return action.get();
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Waits until the consumer's last change is confirmed, because the next owner might not find it otherwise. */
+    public OptionalLong get(ConsumerKey consumer, Deadline deadline) {
+        return locked(() -> {
+            awaitConfirmed(unconfirmed.getOrDefault(consumer, firstNumber), deadline);
+            ConsumerOffset stored = offsets.get(consumer);
+            return stored == null ? OptionalLong.empty() : OptionalLong.of(stored.offset());
+        });
+    }
+
+    /** Waits for all changes before this call, as {@link #get} does. */
+    public List<ConsumerOffset> list(Deadline deadline) {
+        return locked(() -> {
+            awaitConfirmed(newest, deadline);
+            return List.copyOf(offsets.values());
+        });
+    }
+
+    private void awaitConfirmed(long number, Deadline deadline) {
+        deadline.await(changed, () -> confirmed >= number || broken);
+        if (confirmed < number) {
+            throw closing
+                    ? ClusterErrors.notPrimary()
+                    : ClusterErrors.unavailable("The newest consumer offset is not confirmed yet.");
+        }
+    }
+
+    /**
+     * @param deadline the write is not started later than this, because the caller has given it up by then
+     * @return the number of the write, to wait for
+     * @throws KeptlogException TRANSIENT_NOT_ACCEPTED (too late), SERVER_BUSY (too many consumers): nothing was stored
+     */
+    public long store(ConsumerKey consumer, long offset, Deadline deadline) {
+        return locked(() -> {
+            requireTime(deadline);
+            ConsumerOffset before = offsets.get(consumer);
+            if (before == null && offsets.size() >= Limits.CONSUMER_OFFSETS_PER_PARTITION_MAX) {
+                throw new KeptlogException(
+                        ErrorCode.SERVER_BUSY,
+                        "A partition stores the offsets of at most " + Limits.CONSUMER_OFFSETS_PER_PARTITION_MAX
+                                + " consumers; delete some first.");
+            }
+            boolean nameStored = before != null && before.consumer().name() != null;
+            ConsumerOffset now = new ConsumerOffset(consumer, offset).replacing(before);
+            long number = append(OffsetRecord.store(nameStored ? consumer.named(null) : consumer, offset));
+            offsets.put(consumer, now);
+            unconfirmed.put(consumer, number);
+            return number;
+        });
+    }
+
+    /**
+     * @throws KeptlogException CONSUMER_OFFSET_NOT_FOUND, or TRANSIENT_NOT_ACCEPTED as in {@link #store}
+     */
+    public long delete(ConsumerKey consumer, Deadline deadline) {
+        return locked(() -> {
+            requireTime(deadline);
+            if (!offsets.containsKey(consumer)) {
+                throw new KeptlogException(
+                        ErrorCode.CONSUMER_OFFSET_NOT_FOUND,
+                        "This consumer has no stored offset in this partition.",
+                        "consumer_id");
+            }
+            long number = append(OffsetRecord.delete(consumer));
+            offsets.remove(consumer);
+            unconfirmed.put(consumer, number);
+            return number;
+        });
+    }
+
+    private static void requireTime(Deadline deadline) {
+        if (deadline.passed()) {
+            throw KeptlogException.retryable(
+                    ErrorCode.TRANSIENT_NOT_ACCEPTED, "The write could not start in time; nothing was stored.", 1);
+        }
+    }
+
+    private long append(byte[] record) {
+        if (closing) {
+            throw ClusterErrors.notPrimary();
+        }
+        if (broken) {
+            throw ClusterErrors.unavailable("The consumer offsets are recovering from a failed write.");
+        }
+        if (ledger == null || entries >= ENTRIES_MAX) {
+            startLedger();
+        }
+        WriteHandle to = Objects.requireNonNull(ledger);
+        long number = numbers.incrementAndGet();
+        newest = number;
+        entries++;
+        var ignored = to.appendAsync(record).whenComplete((entryId, failure) -> answered(to, number, entryId, failure));
+        return number;
+    }
+
+    /** BookKeeper answers in the order of the appends. */
+    private void answered(WriteHandle from, long number, @Nullable Long entryId, @Nullable Throwable failure) {
+        lock.lock();
+        try {
+            if (from != ledger) {
+                return;
+            }
+            if (failure != null || entryId == null) {
+                broken = true;
+            } else if (!broken) {
+                confirmed = Math.max(confirmed, number);
+                lastEntryId = entryId;
+                unconfirmed.values().removeIf(n -> n <= confirmed);
+            }
+            changed.signalAll();
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Whether the offsets must be opened again. */
+    public boolean broken() {
+        return locked(() -> broken);
+    }
+
+    @Override
+    public Evidence awaitReplicated(long end, Deadline deadline) {
+        WriteHandle written;
+        long entryId;
+        lock.lock();
+        try {
+            deadline.await(changed, () -> confirmed >= end || end < firstNumber || broken);
+            if (confirmed < end || end < firstNumber) {
+                throw new KeptlogException(
+                        ErrorCode.PRODUCE_TIMEOUT,
+                        "Not enough bookies confirmed the consumer offset in time; it may be stored.");
+            }
+            written = ledger;
+            entryId = lastEntryId;
+        } finally {
+            lock.unlock();
+        }
+        if (written == null) {
+            return Evidence.ON_STABLE_STORAGE;
+        }
+        List<String> bookies = written.getLedgerMetadata().getAllEnsembles().lastEntry().getValue().stream()
+                .map(BookieId::toString)
+                .toList();
+        Durability reached = bookieMonitor.allSynced(bookies) ? Durability.PERSISTED : Durability.REPLICATED;
+        return new Evidence(reached, Evidence.StoredIn.ACK_QUORUM, policy.ackQuorum(), written.getId(), entryId);
+    }
+
+    @Override
+    public long persistedEnd() {
+        return locked(() -> confirmed);
+    }
+
+    /** Refuses new writes. Returns whether those in flight were answered in time. */
+    public boolean drain(Deadline deadline) {
+        return locked(() -> {
+            closing = true;
+            return deadline.await(changed, () -> confirmed >= newest || broken);
+        });
+    }
+
+    /** Refuses further writes. The next owner recovers the ledger. */
+    @Override
+    public void close() {
+        lock.lock();
+        try {
+            closing = true;
+            broken = true;
+            changed.signalAll();
+            if (ledger != null) {
+                var ignored = ledger.closeAsync();
+            }
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /**
+     * An entry of the ledger, little-endian: records that are applied one after the other.
+     *
+     * <pre>
+     *  0  u8   1 store, 2 delete, 3 delete all (the first record of a snapshot)
+     *  1  u8   0 consumer, 1 consumer group
+     *  2  u32  ID of the consumer or group
+     *  6  u64  offset (0 for 2 and 3)
+     * </pre>
+     *
+     * A consumer's name is in records before the one that stores its offset: see {@link ConsumerNameWords}. There is no checksum, because BookKeeper has its own for every entry.
+     */
+    private static final class OffsetRecord {
+        private static final int LENGTH_BYTES = 14;
+        private static final byte STORE = 1;
+        private static final byte DELETE = 2;
+        private static final byte CLEAR = 3;
+        private static final ConsumerKey NOBODY = new ConsumerKey(ConsumerKey.Kind.CONSUMER, 0);
+
+        private OffsetRecord() {}
+
+        static byte[] store(ConsumerKey consumer, long offset) {
+            var entry = new byte[records(consumer) * LENGTH_BYTES];
+            putStore(littleEndian(entry), consumer, offset);
+            return entry;
+        }
+
+        static byte[] delete(ConsumerKey consumer) {
+            var entry = new byte[LENGTH_BYTES];
+            put(littleEndian(entry), DELETE, consumer, 0);
+            return entry;
+        }
+
+        static byte[] snapshot(Collection<ConsumerOffset> offsets) {
+            int records =
+                    1 + offsets.stream().mapToInt(o -> records(o.consumer())).sum();
+            var entry = new byte[records * LENGTH_BYTES];
+            ByteBuffer bytes = littleEndian(entry);
+            put(bytes, CLEAR, NOBODY, 0);
+            offsets.forEach(o -> putStore(bytes, o.consumer(), o.offset()));
+            return entry;
+        }
+
+        private static ByteBuffer littleEndian(byte[] entry) {
+            return ByteBuffer.wrap(entry).order(ByteOrder.LITTLE_ENDIAN);
+        }
+
+        private static int records(ConsumerKey consumer) {
+            return 1 + ConsumerNameWords.of(consumer.name()).length;
+        }
+
+        private static void putStore(ByteBuffer bytes, ConsumerKey consumer, long offset) {
+            for (long word : ConsumerNameWords.of(consumer.name())) {
+                put(bytes, DELETE, consumer, word);
+            }
+            put(bytes, STORE, consumer, offset);
+        }
+
+        private static void put(ByteBuffer bytes, byte type, ConsumerKey consumer, long offset) {
+            bytes.put(type)
+                    .put((byte) (consumer.kind() == ConsumerKey.Kind.CONSUMER ? 0 : 1))
+                    .putInt(consumer.id())
+                    .putLong(offset);
+        }
+
+        /**
+         * @throws IllegalStateException this is not an entry of an offset ledger
+         */
+        static void apply(byte[] entry, Map<ConsumerKey, ConsumerOffset> offsets) {
+            ByteBuffer bytes = ByteBuffer.wrap(entry).order(ByteOrder.LITTLE_ENDIAN);
+            if (entry.length % LENGTH_BYTES != 0) {
+                throw new IllegalStateException("an entry of consumer offsets has " + entry.length + " bytes");
+            }
+            var name = new ArrayList<Long>();
+            while (bytes.hasRemaining()) {
+                byte type = bytes.get();
+                var kind = bytes.get() == 0 ? ConsumerKey.Kind.CONSUMER : ConsumerKey.Kind.CONSUMER_GROUP;
+                int id = bytes.getInt();
+                long offset = bytes.getLong();
+                if (type == DELETE && offset != 0) {
+                    name.add(offset);
+                    continue;
+                }
+                var consumer = new ConsumerKey(kind, id, ConsumerNameWords.name(name));
+                name.clear();
+                switch (type) {
+                    case STORE -> offsets.merge(
+                            consumer, new ConsumerOffset(consumer, offset), (before, now) -> now.replacing(before));
+                    case DELETE -> offsets.remove(consumer);
+                    case CLEAR -> offsets.clear();
+                    default -> throw new IllegalStateException("a record of consumer offsets has type " + type);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ledgers;
+
+import io.keptlog.cluster.ledgers.StoredFrame.Place;
+import io.keptlog.domain.Deadline;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.ToLongFunction;
+
+/**
+ * Finds the entry that holds an offset or a time, by binary search over the first entries of the ledgers and then over the entries of one. Places that were
+ * seen before narrow the search; they are only a cache. Thread-safe.
+ *
+ * <p>{@code ledgers} is always a non-empty map from ledger to number of entries.
+ */
+final class OffsetLocator {
+    private static final int PLACES_MAX = 4096;
+    /** A place takes about 100 bytes. All of them may take an eighth of what the recent frames take. */
+    private static final int FRAME_BYTES_PER_PLACE = 800;
+    /** One in so many entries is remembered. */
+    private static final int REMEMBER_EVERY = 64;
+
+    private final EntryReader reader;
+    private final ReadMemory.FrameMemory memory;
+    private final Map<Long, Start> starts = new ConcurrentHashMap<>();
+    private final ConcurrentSkipListMap<Long, Place> places = new ConcurrentSkipListMap<>();
+
+    OffsetLocator(EntryReader reader, ReadMemory.FrameMemory memory) {
+        this.memory = memory;
+        this.reader = reader;
+    }
+
+    /** Where an entry begins. */
+    private record Start(long baseOffset, long appendTimeMicros) {
+        static Start of(StoredFrame frame) {
+            return new Start(frame.baseOffset(), frame.header().appendTimeMicros());
+        }
+    }
+
+    /** Call this for every frame that passes by. */
+    void seen(StoredFrame frame) {
+        if (frame.place().entryId() % REMEMBER_EVERY == 0) {
+            remember(frame);
+        }
+    }
+
+    private void remember(StoredFrame frame) {
+        places.put(frame.baseOffset(), frame.place());
+        trim();
+    }
+
+    void trim() {
+        long max = Math.min(PLACES_MAX, memory.bytesForEach() / FRAME_BYTES_PER_PLACE);
+        while (places.size() > max) {
+            places.pollFirstEntry();
+        }
+    }
+
+    /** The base offset of a ledger that has entries. */
+    long baseOffset(long ledgerId, Deadline deadline) {
+        return start(ledgerId, deadline).baseOffset();
+    }
+
+    private Start start(long ledgerId, Deadline deadline) {
+        Start known = starts.get(ledgerId);
+        if (known == null) {
+            known = Start.of(reader.one(ledgerId, 0, deadline));
+            starts.put(ledgerId, known);
+        }
+        return known;
+    }
+
+    /** Forgets what is deleted. */
+    void forgetBefore(long offset, NavigableMap<Long, Long> ledgers) {
+        places.headMap(offset).clear();
+        starts.keySet().retainAll(ledgers.keySet());
+    }
+
+    /** The newest entry whose base offset is at most the offset, or the partition's first entry. */
+    Place atOrBefore(long offset, NavigableMap<Long, Long> ledgers, Deadline deadline) {
+        Map.Entry<Long, Place> below = places.floorEntry(offset);
+        if (below != null && below.getKey() == offset) {
+            Place exact = below.getValue();
+            if (ledgers.getOrDefault(exact.ledgerId(), 0L) > exact.entryId()) {
+                return exact;
+            }
+        }
+        long ledgerId = newestLedger(ledgers, deadline, Start::baseOffset, offset);
+        long low = 0;
+        long high = ledgers.getOrDefault(ledgerId, 1L) - 1;
+        if (below != null && below.getValue().ledgerId() == ledgerId) {
+            low = below.getValue().entryId();
+        }
+        Map.Entry<Long, Place> above = places.higherEntry(offset);
+        if (above != null && above.getValue().ledgerId() == ledgerId) {
+            high = Math.min(high, above.getValue().entryId() - 1);
+        }
+        return newestEntry(ledgerId, low, Math.max(low, high), deadline, Start::baseOffset, offset);
+    }
+
+    /** The newest entry that was appended before the time, or the partition's first entry. */
+    Place beforeTime(long micros, NavigableMap<Long, Long> ledgers, Deadline deadline) {
+        ToLongFunction<Start> time = Start::appendTimeMicros;
+        long ledgerId = newestLedger(ledgers, deadline, time, micros - 1);
+        return newestEntry(ledgerId, 0, ledgers.getOrDefault(ledgerId, 1L) - 1, deadline, time, micros - 1);
+    }
+
+    private long newestLedger(
+            NavigableMap<Long, Long> ledgers, Deadline deadline, ToLongFunction<Start> key, long atMost) {
+        List<Long> ids = new ArrayList<>(ledgers.keySet());
+        int low = 0;
+        int high = ids.size() - 1;
+        while (low < high) {
+            int middle = (low + high + 1) >>> 1;
+            if (key.applyAsLong(start(ids.get(middle), deadline)) <= atMost) {
+                low = middle;
+            } else {
+                high = middle - 1;
+            }
+        }
+        return ids.get(low);
+    }
+
+    private Place newestEntry(
+            long ledgerId, long from, long to, Deadline deadline, ToLongFunction<Start> key, long atMost) {
+        long low = from;
+        long high = to;
+        while (low < high) {
+            long middle = (low + high + 1) >>> 1;
+            StoredFrame frame = reader.one(ledgerId, middle, deadline);
+            remember(frame);
+            if (key.applyAsLong(Start.of(frame)) <= atMost) {
+                low = middle;
+            } else {
+                high = middle - 1;
+            }
+        }
+        return new Place(ledgerId, low);
+    }
+}

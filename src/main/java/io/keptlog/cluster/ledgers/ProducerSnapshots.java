@@ -1,0 +1,288 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ledgers;
+
+import io.keptlog.cluster.metadata.ClusterMetadata;
+import io.keptlog.cluster.support.ClusterErrors;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Limits;
+import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.storage.frame.ProducerStates;
+import io.keptlog.storage.frame.ProducerStates.ProducerCodec;
+import io.keptlog.storage.frame.ProducerStates.ProducerState;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
+import org.apache.bookkeeper.client.api.LedgerEntries;
+import org.apache.bookkeeper.client.api.ReadHandle;
+import org.apache.bookkeeper.client.api.WriteHandle;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Snapshots of one partition's idempotent producers, so that the next owner reads only the frames after the newest one. A snapshot is a closed ledger with one
+ * entry ({@link ProducerCodec}). A value in the metadata store has the form {@code end offset,ledger} and names the newest; the ledger is −1 if there
+ * are no producers.
+ *
+ * <p>The first snapshot is stored before the first frame of a producer: without a snapshot, there is no such frame. A newer snapshot replaces an older one by
+ * compare-and-set. A crash in between leaves the older one, and a small ledger that nothing refers to. Thread-safe.
+ */
+final class ProducerSnapshots {
+    /** Appended frames after which the state is saved again. Small frames are read one by one: about two seconds of reading. */
+    private static final long PRODUCER_SNAPSHOT_EVERY_FRAMES = 50_000;
+    /** The same for ledgers, because opening one takes as long as reading thousands of frames. A partition that changes its owner often has many small ones. */
+    static final int PRODUCER_SNAPSHOT_EVERY_LEDGERS = 16;
+
+    private static final Logger LOG = LoggerFactory.getLogger(ProducerSnapshots.class);
+    private static final int WAIT_MILLIS = 10_000;
+    /** A ZooKeeper server that was cut off answers from memory for up to 10 s, and may not know a new ledger yet. */
+    private static final int LAG_MAX_MILLIS = 12_000;
+
+    private static final long CHECK_EVERY_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
+    private static final long NO_LEDGER = -1;
+
+    private final LedgerClient client;
+    private final ClusterMetadata metadata;
+    private final Supplier<QuorumPolicy> policy;
+    private final String path;
+
+    /** The end offset of the newest snapshot that this owner knows; −1 if there is none. */
+    private volatile long snapshotEnd = -1;
+
+    private final AtomicLong newestLedger = new AtomicLong(NO_LEDGER);
+    private final AtomicInteger ledgersSinceSnapshot = new AtomicInteger();
+    private long bytesAtSnapshot;
+    private long framesAtSnapshot;
+
+    ProducerSnapshots(LedgerClient client, ClusterMetadata metadata, Supplier<QuorumPolicy> policy, String partition) {
+        this.client = client;
+        this.metadata = metadata;
+        this.policy = policy;
+        this.path = path(partition);
+    }
+
+    private static String path(String partition) {
+        return ClusterMetadata.ROOT + "/producers/" + partition;
+    }
+
+    /**
+     * @param endOffset all frames before this offset are taken into account
+     * @param producers ordered by their last append, oldest first
+     */
+    record Snapshot(long endOffset, List<ProducerState> producers) {}
+
+    private record Pointer(long endOffset, long ledgerId, long version) {
+        static @Nullable Pointer read(ClusterMetadata metadata, String path) {
+            ClusterMetadata.Value value = metadata.get(path);
+            if (value == null) {
+                return null;
+            }
+            String[] parts = value.text().split(",", -1);
+            return new Pointer(Long.parseLong(parts[0]), Long.parseLong(parts[1]), value.version());
+        }
+    }
+
+    /** The newest snapshot; null if no producer ever wrote. */
+    @Nullable
+    Snapshot read() {
+        var deadline = Deadline.inMillis(LAG_MAX_MILLIS);
+        while (true) {
+            Pointer pointer = Pointer.read(metadata, path);
+            if (pointer == null) {
+                return null;
+            }
+            List<ProducerState> producers = pointer.ledgerId() == NO_LEDGER ? List.of() : read(pointer.ledgerId());
+            if (producers != null) {
+                snapshotEnd = pointer.endOffset();
+                return new Snapshot(pointer.endOffset(), producers);
+            }
+            if (deadline.passed()) {
+                startAgain(pointer);
+            } else {
+                LockSupport.parkNanos(this, CHECK_EVERY_NANOS);
+            }
+        }
+    }
+
+    /** Replaces a snapshot whose ledger does not exist by one of the time before the first message. Does nothing if there is a newer one. */
+    private void startAgain(Pointer missing) {
+        byte[] nothing = ("0," + NO_LEDGER).getBytes(StandardCharsets.UTF_8);
+        if (metadata.replace(path, nothing, missing.version()).isPresent()) {
+            LOG.warn(
+                    "The snapshot of the producers at {} is missing, because ledger {} does not exist. Their state is taken from the partition's messages"
+                            + " instead.",
+                    path,
+                    missing.ledgerId());
+        }
+    }
+
+    /** Null if the ledger does not exist, or none of its bookies has it. */
+    private @Nullable List<ProducerState> read(long ledgerId) {
+        var deadline = Deadline.inMillis(WAIT_MILLIS);
+        try {
+            ReadHandle handle = deadline.get(client.openLedger(ledgerId, false));
+            try (LedgerEntries entries = deadline.get(handle.readAsync(0, 0))) {
+                ProducerStates states = ProducerCodec.decode(entries.getEntry(0).getEntryBytes());
+                if (states == null) {
+                    throw new KeptlogException(
+                            ErrorCode.PARTITION_DAMAGED, "Ledger " + ledgerId + " is not a snapshot of producers.");
+                }
+                return states.list();
+            } finally {
+                var ignored = handle.closeAsync();
+            }
+        } catch (ExecutionException | TimeoutException e) {
+            if (LedgerClient.isMissing(e.getCause()) || LedgerClient.isAbsentFromBookies(e.getCause())) {
+                return null;
+            }
+            throw ClusterErrors.unavailable("The state of the idempotent producers cannot be read", e);
+        }
+    }
+
+    /**
+     * Call this before a producer's batch is appended.
+     *
+     * @throws KeptlogException the first snapshot could not be stored: do not append
+     */
+    void requireSnapshot(LedgerAppender appender) {
+        if (snapshotEnd < 0) {
+            synchronized (this) {
+                if (snapshotEnd < 0) {
+                    store(new Snapshot(appender.confirmedEnd(), List.of()));
+                }
+            }
+        }
+    }
+
+    /** Call this for each frame after the newest snapshot. */
+    void passed(StoredFrame frame) {
+        long ledger = frame.place().ledgerId();
+        if (newestLedger.getAndAccumulate(ledger, Math::max) < ledger) {
+            ledgersSinceSnapshot.incrementAndGet();
+        }
+    }
+
+    /**
+     * Takes in a frame after the newest snapshot when a partition is opened. If there are many ledgers to read, this stores what was found so far, so that the next
+     * opening continues there, even if this one takes too long.
+     */
+    void replay(StoredFrame frame, ProducerStates states) {
+        states.applied(frame.header());
+        passed(frame);
+        if (ledgersSinceSnapshot.get() >= PRODUCER_SNAPSHOT_EVERY_LEDGERS) {
+            // Also after a failure: the next frame must not wait for another attempt.
+            ledgersSinceSnapshot.set(0);
+            storeIfPossible(() -> store(new Snapshot(frame.endOffset(), states.list())));
+        }
+    }
+
+    /** Stores what was found without a usable snapshot, so that the next owner does not have to look for it again. */
+    void restored(Snapshot found) {
+        storeIfPossible(() -> store(found));
+    }
+
+    /** Takes a new snapshot when enough was appended since the last one. A failure is not reported, because the next call tries again. */
+    void snapshotWhenDue(LedgerAppender appender) {
+        snapshotAfter(appender, Limits.PRODUCER_SNAPSHOT_EVERY_BYTES, PRODUCER_SNAPSHOT_EVERY_FRAMES);
+    }
+
+    /** As {@link #snapshotWhenDue}, but earlier, so that the next owner has little to read. */
+    void snapshotBeforeHandover(LedgerAppender appender) {
+        snapshotAfter(appender, Limits.PRODUCER_SNAPSHOT_EVERY_BYTES / 10, PRODUCER_SNAPSHOT_EVERY_FRAMES / 10);
+    }
+
+    private synchronized void snapshotAfter(LedgerAppender appender, long bytes, long frames) {
+        if (snapshotEnd >= 0
+                && (ledgersSinceSnapshot.get() >= PRODUCER_SNAPSHOT_EVERY_LEDGERS
+                        || appender.confirmedBytes() - bytesAtSnapshot >= bytes
+                        || appender.confirmedFrames() - framesAtSnapshot >= frames)) {
+            storeIfPossible(() -> snapshot(appender));
+        }
+    }
+
+    private void storeIfPossible(Runnable storing) {
+        try {
+            storing.run();
+        } catch (KeptlogException e) {
+            LOG.info("no snapshot of the producers could be stored at {}: {}", path, e.reason());
+        }
+    }
+
+    /**
+     * Makes sure that frames before an offset are not needed any more.
+     *
+     * @throws KeptlogException no snapshot could be stored: keep the frames
+     */
+    synchronized void requireSnapshotUpTo(long endOffset, LedgerAppender appender) {
+        if (snapshotEnd >= 0 && snapshotEnd < endOffset) {
+            snapshot(appender);
+        }
+    }
+
+    private void snapshot(LedgerAppender appender) {
+        long bytes = appender.confirmedBytes();
+        long frames = appender.confirmedFrames();
+        Snapshot now = appender.producers();
+        if (now.endOffset() > snapshotEnd) {
+            store(now);
+            bytesAtSnapshot = bytes;
+            framesAtSnapshot = frames;
+        }
+    }
+
+    private void store(Snapshot snapshot) {
+        long ledgerId = snapshot.producers().isEmpty() ? NO_LEDGER : createLedger(snapshot.producers());
+        byte[] value = (snapshot.endOffset() + "," + ledgerId).getBytes(StandardCharsets.UTF_8);
+        while (true) {
+            Pointer before = Pointer.read(metadata, path);
+            if (before != null && before.endOffset() >= snapshot.endOffset()) {
+                // Another broker has opened the partition meanwhile and stored a newer one.
+                delete(ledgerId);
+                break;
+            }
+            if (metadata.replaceByUnique(path, value, before == null ? -1 : before.version())
+                    .isPresent()) {
+                delete(before == null ? NO_LEDGER : before.ledgerId());
+                break;
+            }
+        }
+        snapshotEnd = snapshot.endOffset();
+        ledgersSinceSnapshot.set(0);
+    }
+
+    private long createLedger(List<ProducerState> producers) {
+        var deadline = Deadline.inMillis(WAIT_MILLIS);
+        try {
+            WriteHandle ledger = deadline.get(client.createLedger(policy.get(), path.getBytes(StandardCharsets.UTF_8)));
+            deadline.get(ledger.appendAsync(ProducerCodec.encode(producers)));
+            deadline.get(ledger.closeAsync());
+            return ledger.getId();
+        } catch (ExecutionException | TimeoutException e) {
+            throw ClusterErrors.unavailable("The state of the idempotent producers cannot be stored", e);
+        }
+    }
+
+    private void delete(long ledgerId) {
+        if (ledgerId != NO_LEDGER) {
+            var ignored = client.deleteLedger(ledgerId);
+        }
+    }
+
+    /** Forgets the snapshot of a deleted partition. Returns the ledger to delete, or null. */
+    static @Nullable Long remove(ClusterMetadata metadata, String partition) {
+        Pointer pointer = Pointer.read(metadata, path(partition));
+        if (pointer == null) {
+            return null;
+        }
+        metadata.delete(path(partition));
+        return pointer.ledgerId() == NO_LEDGER ? null : (Long) pointer.ledgerId();
+    }
+}

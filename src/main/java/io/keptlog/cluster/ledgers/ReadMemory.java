@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ledgers;
+
+import io.keptlog.cluster.support.SharedBytes;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/**
+ * The part of a broker's heap that is there for reading: the newest frames of its partitions, entries that arrive from bookies, and messages whose readers have
+ * not taken them yet.
+ *
+ * @param recent see {@link LedgerReader}
+ */
+public record ReadMemory(FrameMemory recent, SharedBytes arriving, SharedBytes unread) {
+    /** The newest frames that a partition keeps in memory for readers at its end; less if many partitions share the memory. */
+    private static final long RECENT_FRAMES_MAX_BYTES = 4L << 20;
+
+    private static final int HEAP_PART = 16;
+
+    static ReadMemory of(long bytesForEach) {
+        return new ReadMemory(
+                new FrameMemory(bytesForEach), new SharedBytes(bytesForEach), new SharedBytes(bytesForEach));
+    }
+
+    /** Three sixteenths of the heap. */
+    public static ReadMemory ofHeap() {
+        return of(Runtime.getRuntime().maxMemory() / HEAP_PART);
+    }
+
+    public static KeptlogException noMemory() {
+        return KeptlogException.retryable(
+                ErrorCode.SERVER_BUSY, "This broker has no memory left for reading; retry in 1 s.", 1);
+    }
+
+    /** Every open partition can use an equal part. Thread-safe. */
+    static final class FrameMemory {
+        private final long totalBytes;
+        private final AtomicInteger partitions = new AtomicInteger();
+
+        FrameMemory(long totalBytes) {
+            this.totalBytes = totalBytes;
+        }
+
+        void join() {
+            partitions.incrementAndGet();
+        }
+
+        void leave() {
+            partitions.decrementAndGet();
+        }
+
+        long bytesForEach() {
+            return Math.min(RECENT_FRAMES_MAX_BYTES, totalBytes / Math.max(1, partitions.get()));
+        }
+    }
+}

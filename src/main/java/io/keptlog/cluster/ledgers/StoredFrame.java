@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ledgers;
+
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.storage.frame.FrameChain;
+import io.keptlog.storage.frame.FrameHeader;
+import java.lang.foreign.MemorySegment;
+
+/**
+ * One frame as an entry of a ledger. The header's checksum covers the base offset instead of a place, because the managed ledger may add the same entry
+ * again to its next ledger.
+ */
+public record StoredFrame(MemorySegment bytes, FrameHeader header, Place place) {
+    /** BookKeeper's client limits its network frames to 5 MiB, and they carry more than the entry. */
+    static final int FRAME_MAX_BYTES = (5 << 20) - (64 << 10);
+
+    /** Where an entry is. The entry ID is −1 if there is none yet. */
+    public record Place(long ledgerId, long entryId) {
+        static final Place NONE = new Place(-1, -1);
+    }
+
+    /**
+     * @throws KeptlogException PARTITION_DAMAGED: the bytes are not a frame of this incarnation
+     */
+    public static StoredFrame parse(byte[] entry, Place place, long incarnation) {
+        MemorySegment bytes = MemorySegment.ofArray(entry);
+        FrameHeader header = entry.length < FrameHeader.HEADER_BYTES
+                ? null
+                : FrameHeader.read(bytes, 0, bytes.get(FrameHeader.U64, FrameHeader.BASE_OFFSET), incarnation);
+        if (header == null
+                || header.frameLength() != entry.length
+                || FrameHeader.bodyCrc(bytes, 0, header.bodyLength()) != header.bodyCrc()) {
+            throw new KeptlogException(
+                    ErrorCode.PARTITION_DAMAGED,
+                    "Entry " + place.entryId() + " of ledger " + place.ledgerId()
+                            + " is not a frame of this partition.");
+        }
+        return new StoredFrame(bytes, header, place);
+    }
+
+    /** The end of this frame, which the next one continues. */
+    FrameChain chain() {
+        return new FrameChain(endOffset(), FrameHeader.storedCrc(bytes, 0), header.epoch(), header.appendTimeMicros());
+    }
+
+    long baseOffset() {
+        return header.baseOffset();
+    }
+
+    long endOffset() {
+        return header.endOffset();
+    }
+
+    int lengthBytes() {
+        return header.frameLength();
+    }
+}

@@ -1,0 +1,427 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.metadata;
+
+import com.google.common.collect.Maps;
+import com.google.common.collect.Sets;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Fault;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.CatalogState.Tombstone;
+import io.keptlog.domain.catalog.StreamEntry;
+import io.keptlog.storage.Catalog;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Function;
+import java.util.function.LongFunction;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The catalog of a cluster in the metadata store: a head, which is changed by compare-and-set, and a value for each stream, whose version the head names. A change
+ * writes new values for its streams first; replacing the head then commits all of it, so a crash leaves the catalog as it was before or after. Revoked
+ * sessions have a value of their own. The changes of other brokers arrive with {@link #refresh}. Thread-safe; reading is one volatile read.
+ *
+ * <p>Why no value is deleted that somebody needs: the value of a stream can only be committed with the revision of the head that its name contains, and a later head
+ * names either new values or those of the head before it. So a value that the head of this or a later revision does not name will never be named again, and a
+ * reader that still looks for it reads the new head.
+ */
+public final class ClusterCatalog implements Catalog {
+    static final String STREAMS = ClusterMetadata.ROOT + "/streams";
+    private static final String HEAD = ClusterMetadata.ROOT + "/catalog";
+    private static final String SESSIONS = ClusterMetadata.ROOT + "/revoked-sessions";
+
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterCatalog.class);
+    private static final int ATTEMPTS_MAX = 100;
+    private static final int TURN_MAX_MILLIS = 10_000;
+    // The names are those of service.StreamOptions.
+    private static final String ENSEMBLE_SIZE = "ensemble_size";
+    private static final String WRITE_QUORUM = "write_quorum";
+    private static final String ACK_QUORUM = "ack_quorum";
+    private static final String GUARANTEE_WRITE_QUORUM = "guarantee_write_quorum";
+
+    private final ClusterMetadata metadata;
+    private final InstantSource clock;
+    private final QuorumPolicy defaultPolicy;
+    private final Runnable changed;
+    private final int newestFormat;
+    /** The changes of this broker wait for each other here, so that only those of other brokers can come in between. */
+    private final ReentrantLock changes = new ReentrantLock();
+
+    private volatile Snapshot current = Snapshot.of(SharedValue.MISSING, new TreeMap<>(), SharedValue.MISSING);
+
+    /** The values that were read from the metadata store, and the state that they describe. */
+    private record Snapshot(
+            SharedValue head, SortedMap<Integer, StreamValue> streams, SharedValue sessions, CatalogState state) {
+        static Snapshot of(SharedValue head, SortedMap<Integer, StreamValue> streams, SharedValue sessions) {
+            return new Snapshot(head, streams, sessions, CatalogValues.state(head, streams, sessions));
+        }
+    }
+
+    /**
+     * @param defaultPolicy for streams without a policy of their own
+     * @param changed runs after each change that this broker has made, before the caller gets its answer
+     * @param newestFormat that this broker knows
+     * @throws KeptlogException INVALID_CONFIGURATION: the cluster uses a newer format
+     */
+    public ClusterCatalog(
+            ClusterMetadata metadata,
+            InstantSource clock,
+            QuorumPolicy defaultPolicy,
+            Runnable changed,
+            int newestFormat) {
+        this.metadata = metadata;
+        this.clock = clock;
+        this.defaultPolicy = defaultPolicy;
+        this.changed = changed;
+        this.newestFormat = newestFormat;
+        metadata.create(HEAD, SharedValue.MISSING.encode());
+        refresh();
+    }
+
+    public static boolean exists(ClusterMetadata metadata) {
+        return metadata.get(HEAD) != null;
+    }
+
+    /** Whether a change of the catalog changes the value at this path. */
+    public static boolean concerns(String path) {
+        return path.equals(HEAD) || path.equals(SESSIONS);
+    }
+
+    private static String path(int streamId, String version) {
+        return STREAMS + "/" + streamId + "-" + version;
+    }
+
+    @Override
+    public CatalogState state() {
+        return current.state();
+    }
+
+    @Override
+    public CatalogState latest() {
+        return refresh();
+    }
+
+    /** Reads what other brokers have changed. Streams that have not changed stay the same objects. */
+    public CatalogState refresh() {
+        adopt(load());
+        return current.state();
+    }
+
+    private Snapshot load() {
+        Snapshot known = current;
+        // The sessions come first: one that was removed because of a change of the head is missing only beside that
+        // head.
+        SharedValue sessions = read(SESSIONS, known.sessions());
+        var streams = new HashMap<>(known.streams());
+        for (int i = 0; i < ATTEMPTS_MAX; i++) {
+            SharedValue head = read(HEAD, known.head());
+            if (head.version() == SharedValue.MISSING.version()) {
+                break;
+            }
+            if (head.version() == known.head().version()
+                    && sessions.version() == known.sessions().version()) {
+                return known;
+            }
+            var unknown = new HashMap<Integer, String>(head.streams());
+            unknown.entrySet().removeIf(e -> {
+                StreamValue value = streams.get(e.getKey());
+                return value != null && value.version().equals(e.getValue());
+            });
+            Map<String, byte[]> found = metadata.getAll(unknown.entrySet().stream()
+                    .map(e -> path(e.getKey(), e.getValue()))
+                    .toList());
+            unknown.forEach((id, version) -> {
+                byte[] bytes = found.get(path(id, version));
+                if (bytes != null) {
+                    streams.put(id, StreamValue.decode(version, bytes));
+                }
+            });
+            if (found.size() == unknown.size()) {
+                streams.keySet().retainAll(head.streams().keySet());
+                return Snapshot.of(head, new TreeMap<>(streams), sessions);
+            }
+        }
+        throw new KeptlogException(
+                ErrorCode.CATALOG_FENCED, "The catalog, or a part of it, is missing from the metadata store.");
+    }
+
+    /** Returns the known value if it has not changed. */
+    private SharedValue read(String path, SharedValue known) {
+        ClusterMetadata.Value value = metadata.getLatest(path);
+        if (value == null) {
+            return SharedValue.MISSING;
+        }
+        return value.version() == known.version() ? known : SharedValue.decode(value, newestFormat);
+    }
+
+    private synchronized void adopt(Snapshot next) {
+        Snapshot last = current;
+        boolean newSessions = next.sessions().version() > last.sessions().version();
+        if (next.head().version() > last.head().version()) {
+            current = newSessions ? next : Snapshot.of(next.head(), next.streams(), last.sessions());
+        } else if (newSessions) {
+            current = Snapshot.of(last.head(), last.streams(), next.sessions());
+        }
+    }
+
+    @Override
+    public <C extends CatalogChange> C change(Function<CatalogState, C> decide, Runnable late) {
+        C change = inTurn(() -> decideAndCommit(decide));
+        changed.run();
+        return change;
+    }
+
+    private <T> T inTurn(Supplier<T> work) {
+        if (!Deadline.inMillis(TURN_MAX_MILLIS).tryLock(changes)) {
+            throw busy("the metadata store is slow");
+        }
+        try {
+            return work.get();
+        } finally {
+            changes.unlock();
+        }
+    }
+
+    private static KeptlogException busy(String why) {
+        return KeptlogException.retryable(ErrorCode.SERVER_BUSY, "Nothing was changed, because " + why + ".", 1);
+    }
+
+    private <C extends CatalogChange> C decideAndCommit(Function<CatalogState, C> decide) {
+        for (int i = 0; i < ATTEMPTS_MAX; i++) {
+            Snapshot base = current;
+            CatalogState state =
+                    base.state().withoutExpiredRevocations(clock.instant().getEpochSecond());
+            C change;
+            try {
+                change = decide.apply(state);
+            } catch (KeptlogException e) {
+                // A refusal is valid only if it was decided on the latest state.
+                if (refresh() == base.state()) {
+                    throw e;
+                }
+                continue;
+            }
+            CatalogState next = state.apply(change);
+            if (change instanceof CatalogChange.SessionRevoked) {
+                if (replaceSessions(base, next.revokedSessions())) {
+                    return change;
+                }
+            } else if (replaceHead(base, next, base.head().format())) {
+                forgetEndedSessions(
+                        state.revokedSessions().keySet(), next.revokedSessions().keySet());
+                return change;
+            }
+        }
+        throw busy("other brokers kept changing the catalog at the same time");
+    }
+
+    /** Returns false if another change came first. */
+    private boolean replaceHead(Snapshot base, CatalogState next, int format) {
+        if (format == CatalogValues.FORMAT_OF_ONE_VALUE) {
+            throw new KeptlogException(
+                    ErrorCode.CATALOG_FENCED,
+                    "An earlier version of Keptlog has stored the catalog. Start a broker of this version first, after all others have stopped.");
+        }
+        String change = base.head().newChange();
+        SortedMap<Integer, StreamValue> streams = streams(base, next, change);
+        var written = new HashMap<String, byte[]>();
+        var replaced = new ArrayList<String>();
+        streams.forEach((id, value) -> {
+            if (value.version().equals(change)) {
+                written.put(path(id, change), value.encodeLimited(id));
+            }
+        });
+        base.streams().forEach((id, value) -> {
+            StreamValue now = streams.get(id);
+            if (now == null || !now.version().equals(value.version())) {
+                replaced.add(path(id, value.version()));
+            }
+        });
+        var versions = new TreeMap<>(Maps.transformValues(streams, StreamValue::version));
+        var rest = new CatalogState(
+                next.nextStreamId(), new TreeMap<>(), next.nextUserId(), next.users(), Set.of(), Map.of());
+        SharedValue head = base.head().next(format, change, versions, rest);
+        byte[] bytes = CatalogValues.limited(head.encode(), "The catalog's list of streams and users");
+        metadata.createAll(written);
+        if (replace(HEAD, base.head(), bytes, version -> Snapshot.of(head.storedAs(version), streams, base.sessions()))
+                || current.head().follows(head)) {
+            metadata.deleteLater(replaced);
+            return true;
+        }
+        metadata.deleteLater(written.keySet());
+        return false;
+    }
+
+    /** The values of all streams in a state. Those that have changed have the new version. */
+    private static SortedMap<Integer, StreamValue> streams(Snapshot base, CatalogState next, String version) {
+        Map<Integer, Set<Tombstone>> removals = next.removals().stream()
+                .collect(Collectors.groupingBy(t -> t.ref().streamId(), Collectors.toCollection(LinkedHashSet::new)));
+        var streams = new TreeMap<Integer, StreamValue>();
+        for (Integer id : Sets.union(next.streams().keySet(), removals.keySet())) {
+            StreamEntry stream = next.streams().get(id);
+            Set<Tombstone> gone = removals.getOrDefault(id, Set.of());
+            StreamValue former = base.streams().get(id);
+            boolean same = former != null
+                    && former.stream() == stream
+                    && former.removals().equals(gone);
+            streams.put(id, same ? former : new StreamValue(version, stream, gone));
+        }
+        return streams;
+    }
+
+    /** Returns false if another change came first. */
+    private boolean replaceSessions(Snapshot base, Map<String, Long> revoked) {
+        SharedValue former = base.sessions();
+        var rest = new CatalogState(0, new TreeMap<>(), 0, new TreeMap<>(), Set.of(), revoked);
+        SharedValue sessions = former.next(former.format(), former.newChange(), Collections.emptySortedMap(), rest);
+        byte[] bytes = CatalogValues.limited(sessions.encode(), "The list of ended sessions");
+        return replace(
+                        SESSIONS,
+                        former,
+                        bytes,
+                        version -> Snapshot.of(base.head(), base.streams(), sessions.storedAs(version)))
+                || current.sessions().follows(sessions);
+    }
+
+    /** Replaces a value and adopts the new state. Returns false, with the latest state, if the value was not the base any more. */
+    private boolean replace(String path, SharedValue base, byte[] bytes, LongFunction<Snapshot> next) {
+        OptionalLong version = metadata.replace(path, bytes, base.version());
+        if (version.isEmpty()) {
+            try {
+                refresh();
+            } catch (KeptlogException e) {
+                // Only the latest value tells whether this one was stored before it.
+                throw KeptlogException.causedBy(
+                        e,
+                        ErrorCode.SYNC_FAILED,
+                        "The change of the catalog may have been made, but the server cannot tell: " + e.reason());
+            }
+            return false;
+        }
+        adopt(next.apply(version.getAsLong()));
+        return true;
+    }
+
+    /** After a change that has ended all sessions of a user, their revocations only take space. If they cannot be removed, they stay until they expire. */
+    private void forgetEndedSessions(Set<String> before, Set<String> after) {
+        Set<String> ended = Set.copyOf(Sets.difference(before, after));
+        try {
+            for (int i = 0; i < ATTEMPTS_MAX && !ended.isEmpty(); i++) {
+                Snapshot base = current;
+                var left = new HashMap<>(base.sessions().rest().revokedSessions());
+                if (!left.keySet().removeAll(ended) || replaceSessions(base, left)) {
+                    return;
+                }
+            }
+        } catch (KeptlogException e) {
+            LOG.debug("{} ended sessions stay in their list: {}", ended.size(), e.reason());
+        }
+    }
+
+    /**
+     * For a broker that starts: takes over the catalog of a version that stored it in one value, and deletes values of streams that crashed brokers have left.
+     * All brokers of that version must have stopped.
+     */
+    public void prepare() {
+        inTurn(() -> {
+            while (current.head().format() == CatalogValues.FORMAT_OF_ONE_VALUE) {
+                Snapshot old = current;
+                // The sessions first, so that a crash in between forgets none.
+                if (replaceSessions(old, old.state().revokedSessions())
+                        && replaceHead(old, old.state(), CatalogValues.FIRST_FORMAT)) {
+                    LOG.info(
+                            "The catalog of an earlier version has got a new format. Earlier versions can no longer use it.");
+                }
+            }
+            deleteUnused();
+            return current;
+        });
+    }
+
+    private void deleteUnused() {
+        SharedValue head = current.head();
+        var unused = new ArrayList<String>();
+        for (String name : metadata.children(STREAMS)) {
+            int dash = name.indexOf('-');
+            String version = name.substring(dash + 1);
+            if (SharedValue.revision(version) <= head.revision()
+                    && !version.equals(head.streams().get(Integer.valueOf(name.substring(0, dash))))) {
+                unused.add(STREAMS + "/" + name);
+            }
+        }
+        metadata.deleteLater(unused);
+    }
+
+    /** The format in use. What a newer format adds must not be stored. */
+    public int format() {
+        return current.head().format();
+    }
+
+    /**
+     * Uses the newest format that all brokers know.
+     *
+     * @param knownByAll the newest one that every live broker knows
+     */
+    public void raiseFormat(int knownByAll) {
+        int format = Math.min(newestFormat, knownByAll);
+        inTurn(() -> {
+            while (format > current.head().format()) {
+                Snapshot base = current;
+                if (replaceHead(base, base.state(), format)) {
+                    LOG.info("All brokers know format {} of the catalog, so it is used from now on.", format);
+                }
+            }
+            return current;
+        });
+    }
+
+    /** The policy for the next ledger of a partition. */
+    public QuorumPolicy policy(PartitionRef ref) {
+        StreamEntry stream = state().streams().get(ref.streamId());
+        return stream == null ? defaultPolicy : policy(stream.options());
+    }
+
+    /** The policy of a stream with these options. Options that are not set have the server's defaults; if the result is invalid, all of them have. */
+    public QuorumPolicy policy(Map<String, String> options) {
+        int ensemble = number(options, ENSEMBLE_SIZE, defaultPolicy.ensembleSize());
+        int write = number(options, WRITE_QUORUM, defaultPolicy.writeQuorum());
+        int ack = number(options, ACK_QUORUM, defaultPolicy.ackQuorum());
+        return QuorumPolicy.holds(ensemble, write, ack) ? new QuorumPolicy(ensemble, write, ack) : defaultPolicy;
+    }
+
+    private static int number(Map<String, String> options, String name, int byDefault) {
+        String value = options.get(name);
+        return value == null ? byDefault : Integer.parseInt(value);
+    }
+
+    /** Whether missing copies of a partition are restored in the background. */
+    public boolean guaranteesWriteQuorum(PartitionRef ref) {
+        StreamEntry stream = state().streams().get(ref.streamId());
+        return stream != null && Boolean.parseBoolean(stream.options().get(GUARANTEE_WRITE_QUORUM));
+    }
+
+    @Override
+    public List<Fault> faults() {
+        return List.of();
+    }
+
+    @Override
+    public void close() {}
+}

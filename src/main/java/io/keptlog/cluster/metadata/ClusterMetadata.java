@@ -1,0 +1,317 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.metadata;
+
+import com.google.common.base.Throwables;
+import com.google.common.collect.Iterables;
+import io.keptlog.cluster.support.ClusterErrors;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Shutdown;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
+import org.apache.pulsar.metadata.api.GetResult;
+import org.apache.pulsar.metadata.api.MetadataStoreConfig;
+import org.apache.pulsar.metadata.api.MetadataStoreException;
+import org.apache.pulsar.metadata.api.Stat;
+import org.apache.pulsar.metadata.api.extended.CreateOption;
+import org.apache.pulsar.metadata.api.extended.MetadataStoreExtended;
+import org.apache.pulsar.metadata.impl.ZKMetadataStore;
+import org.apache.zookeeper.KeeperException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The metadata store (ZooKeeper), with a deadline for every wait. Thread-safe. If it does not answer in time, a read throws QUORUM_UNAVAILABLE and a write throws
+ * SYNC_FAILED, because the write may have been made.
+ */
+public final class ClusterMetadata implements AutoCloseable {
+    /** Largest value in the metadata store: ZooKeeper's jute.maxbuffer less the space around the value. */
+    public static final int METADATA_VALUE_MAX_BYTES = 1_000_000;
+
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterMetadata.class);
+    public static final String ROOT = "/keptlog";
+    private static final int WAIT_MILLIS = 8_000;
+
+    private static final int AT_ONCE_MAX = 50;
+    private static final int AT_ONCE_MAX_BYTES = 500_000;
+
+    private final MetadataStoreExtended store;
+
+    /**
+     * @param mine whether it is an ephemeral value of this session
+     */
+    public record Value(byte[] bytes, long version, boolean mine) {
+        public String text() {
+            return new String(bytes, StandardCharsets.UTF_8);
+        }
+    }
+
+    /**
+     * @param uri for example {@code zk:127.0.0.1:2181}
+     */
+    public ClusterMetadata(String uri, int sessionTimeoutMillis) {
+        this(connect(uri, sessionTimeoutMillis));
+    }
+
+    /** Tries again until the deadline, or until the JVM stops. One attempt takes as long as a session may be silent. */
+    public static ClusterMetadata await(String uri, int sessionTimeoutMillis, Deadline deadline) {
+        while (true) {
+            try {
+                return new ClusterMetadata(uri, sessionTimeoutMillis);
+            } catch (KeptlogException e) {
+                if (!isUnreachable(e) || deadline.passed() || Shutdown.hasBegun()) {
+                    throw e;
+                }
+                LOG.warn("The metadata store {} does not answer yet. Trying again.", uri);
+            }
+        }
+    }
+
+    private static boolean isUnreachable(Exception failure) {
+        return Throwables.getRootCause(failure) instanceof KeeperException.ConnectionLossException;
+    }
+
+    public ClusterMetadata(MetadataStoreExtended store) {
+        this.store = store;
+    }
+
+    private static MetadataStoreExtended connect(String uri, int sessionTimeoutMillis) {
+        try {
+            return MetadataStoreExtended.create(
+                    uri,
+                    MetadataStoreConfig.builder()
+                            .sessionTimeoutMillis(sessionTimeoutMillis)
+                            .metadataStoreName("keptlog")
+                            // Batches would delay every read and write by up to 5 ms, and a partition needs many in a
+                            // row before it is open.
+                            .batchingEnabled(false)
+                            .build());
+        } catch (MetadataStoreException e) {
+            Throwable why = isUnreachable(e)
+                    ? new IOException(
+                            "no answer. Check that ZooKeeper runs at this address, and that TLS is set up on both sides or on neither",
+                            e)
+                    : e;
+            throw ClusterErrors.unavailable("Cannot connect to the metadata store " + uri, new ExecutionException(why));
+        }
+    }
+
+    /** The managed ledgers keep their lists of ledgers in the same store. */
+    public MetadataStoreExtended store() {
+        return store;
+    }
+
+    private static <T> T read(CompletableFuture<T> answer) {
+        return ClusterErrors.await(answer, Deadline.inMillis(WAIT_MILLIS), "The metadata store cannot be read");
+    }
+
+    /** May miss the latest changes of other clients, because any server of the store may answer. */
+    public @Nullable Value get(String path) {
+        Optional<GetResult> found = read(store.get(path));
+        return found.map(r -> new Value(
+                        r.getValue(), r.getStat().getVersion(), r.getStat().isCreatedBySelf()))
+                .orElse(null);
+    }
+
+    /** As {@link #get} for many paths at once, in their order. */
+    public List<Optional<String>> texts(List<String> paths) {
+        var answers = paths.stream().map(store::get).toList();
+        read(CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new)));
+        return answers.stream()
+                .map(a -> a.join().map(r -> new String(r.getValue(), StandardCharsets.UTF_8)))
+                .toList();
+    }
+
+    /** Includes every write that was completed before this call, by any client. */
+    public @Nullable Value getLatest(String path) {
+        read(store.sync(path));
+        return get(path);
+    }
+
+    /**
+     * Reads many values, several at a time. May miss the latest changes of other clients.
+     *
+     * @return the bytes of those that exist
+     */
+    Map<String, byte[]> getAll(Collection<String> paths) {
+        var found = new HashMap<String, byte[]>();
+        for (List<String> some : Iterables.partition(paths, AT_ONCE_MAX)) {
+            var answers = new LinkedHashMap<String, CompletableFuture<Optional<GetResult>>>();
+            some.forEach(path -> answers.put(path, store.get(path)));
+            answers.forEach((path, answer) -> read(answer).ifPresent(r -> found.put(path, r.getValue())));
+        }
+        return found;
+    }
+
+    /** The names below a path; empty if the path does not exist. */
+    public List<String> children(String path) {
+        return read(store.getChildrenFromStore(path));
+    }
+
+    /** Returns false if the path exists already. */
+    public boolean create(String path, byte[] bytes) {
+        return put(path, bytes, -1, EnumSet.noneOf(CreateOption.class)).isPresent();
+    }
+
+    /**
+     * Creates many values, several at a time. The names must be new: if one exists, a repeated request has already created it.
+     *
+     * @throws KeptlogException QUORUM_UNAVAILABLE: some of them may be missing
+     */
+    void createAll(Map<String, byte[]> values) {
+        var answers = new ArrayList<CompletableFuture<Stat>>();
+        int bytes = 0;
+        for (var value : values.entrySet()) {
+            if (answers.size() == AT_ONCE_MAX || bytes + value.getValue().length > AT_ONCE_MAX_BYTES) {
+                answers.forEach(ClusterMetadata::awaitCreated);
+                answers.clear();
+                bytes = 0;
+            }
+            answers.add(store.put(value.getKey(), value.getValue(), Optional.of(-1L)));
+            bytes += value.getValue().length;
+        }
+        answers.forEach(ClusterMetadata::awaitCreated);
+    }
+
+    private static void awaitCreated(CompletableFuture<Stat> answer) {
+        try {
+            Deadline.inMillis(WAIT_MILLIS).get(answer);
+        } catch (ExecutionException | TimeoutException e) {
+            if (!isConflict(e)) {
+                throw ClusterErrors.unavailable("The metadata store did not accept a new value", e);
+            }
+        }
+    }
+
+    /** Creates a value that is deleted when this session ends. Returns false if the path exists already. */
+    public boolean createEphemeral(String path, byte[] bytes) {
+        return put(path, bytes, -1, EnumSet.of(CreateOption.Ephemeral)).isPresent();
+    }
+
+    /**
+     * Returns the new version; empty if the value did not have the expected version any more. After a lost connection, the store repeats the request, and the
+     * result can also be empty because the first one was successful.
+     *
+     * @param expectedVersion −1 to create the value
+     */
+    public OptionalLong replace(String path, byte[] bytes, long expectedVersion) {
+        return put(path, bytes, expectedVersion, EnumSet.noneOf(CreateOption.class));
+    }
+
+    /**
+     * As {@link #replace}, but recognises its own value if the store has repeated the request. Use this when a conflict leads to the deletion of what the value names.
+     *
+     * @param unique no other client ever writes the same, for example because it names a new ledger
+     */
+    public OptionalLong replaceByUnique(String path, byte[] unique, long expectedVersion) {
+        OptionalLong stored = replace(path, unique, expectedVersion);
+        if (stored.isPresent()) {
+            return stored;
+        }
+        Value now = get(path);
+        return now != null && Arrays.equals(now.bytes(), unique)
+                ? OptionalLong.of(now.version())
+                : OptionalLong.empty();
+    }
+
+    /**
+     * Changes a value by compare-and-set.
+     *
+     * @param change runs again if another client has changed the value meanwhile
+     * @return the new value
+     */
+    public byte[] update(String path, UnaryOperator<byte[]> change) {
+        while (true) {
+            Value value = get(path);
+            if (value == null) {
+                throw ClusterErrors.unavailable(path + " is missing from the metadata store.");
+            }
+            byte[] changed = change.apply(value.bytes());
+            if (replace(path, changed, value.version()).isPresent()) {
+                return changed;
+            }
+        }
+    }
+
+    private OptionalLong put(String path, byte[] bytes, long expectedVersion, EnumSet<CreateOption> options) {
+        try {
+            Stat stat =
+                    Deadline.inMillis(WAIT_MILLIS).get(store.put(path, bytes, Optional.of(expectedVersion), options));
+            return OptionalLong.of(stat.getVersion());
+        } catch (ExecutionException | TimeoutException e) {
+            if (isConflict(e)) {
+                return OptionalLong.empty();
+            }
+            throw unconfirmed(path, e);
+        }
+    }
+
+    private static boolean isConflict(Exception failure) {
+        return failure.getCause() instanceof MetadataStoreException.BadVersionException
+                || failure.getCause() instanceof MetadataStoreException.AlreadyExistsException;
+    }
+
+    /** Deletes values in the background. One that cannot be deleted stays. */
+    void deleteLater(Collection<String> paths) {
+        for (String path : paths) {
+            var ignored = store.delete(path, Optional.empty()).exceptionally(e -> {
+                LOG.debug("{} was not deleted: {}", path, e.toString());
+                return null;
+            });
+        }
+    }
+
+    /** Does nothing if the path does not exist. */
+    public void delete(String path) {
+        try {
+            Deadline.inMillis(WAIT_MILLIS).get(store.delete(path, Optional.empty()));
+        } catch (ExecutionException | TimeoutException e) {
+            if (!(e.getCause() instanceof MetadataStoreException.NotFoundException)) {
+                throw unconfirmed(path, e);
+            }
+        }
+    }
+
+    private static KeptlogException unconfirmed(String path, Exception cause) {
+        return KeptlogException.causedBy(
+                cause,
+                ErrorCode.SYNC_FAILED,
+                "The metadata store has not confirmed the change of " + path + "; it may have been made.");
+    }
+
+    /** Passes on the path of every change, on the store's own thread. The listener must return at once. */
+    public void onChange(Consumer<String> listener) {
+        store.registerListener(notification -> listener.accept(notification.getPath()));
+    }
+
+    /** The secrets in ZooKeeper, through the session of this connection. */
+    public SharedSecrets secrets() {
+        return new SharedSecrets(((ZKMetadataStore) store).getZkClient());
+    }
+
+    @Override
+    public void close() {
+        try {
+            store.close();
+        } catch (Exception e) {
+            LOG.info("The connection to the metadata store was not closed cleanly: {}", e.toString());
+        }
+    }
+}

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.metadata;
+
+import com.fasterxml.jackson.annotation.JsonAutoDetect.Visibility;
+import io.keptlog.domain.RecoveryReport;
+import io.keptlog.domain.RecoveryReport.KeptReport;
+import io.keptlog.storage.RecoveryReports;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.core.type.TypeReference;
+import tools.jackson.databind.json.JsonMapper;
+
+/** The recovery reports of all brokers, in one value in the metadata store, which is changed by compare-and-set. Only the newest are kept. */
+public final class ClusterReports implements RecoveryReports {
+    private static final String PATH = ClusterMetadata.ROOT + "/reports";
+    /** A report has a few hundred bytes, and a value at most a million. */
+    private static final int REPORTS_MAX = 1_000;
+
+    private static final JsonMapper JSON = JsonMapper.builder()
+            .changeDefaultVisibility(v -> v.withIsGetterVisibility(Visibility.NONE))
+            .build();
+
+    private final ClusterMetadata metadata;
+
+    public ClusterReports(ClusterMetadata metadata) {
+        this.metadata = metadata;
+    }
+
+    /** Does nothing if an open report says the same. Beyond the limit, resolved reports are dropped first. */
+    @Override
+    public void add(RecoveryReport report) {
+        change(reports -> {
+            if (reports.stream().anyMatch(old -> old.isOpen() && saysTheSame(old.report(), report))) {
+                return;
+            }
+            long id = reports.isEmpty() ? 0 : reports.getLast().id() + 1;
+            reports.add(new KeptReport(id, report, null));
+            while (reports.size() > REPORTS_MAX) {
+                reports.remove(reports.stream()
+                        .filter(old -> !old.isOpen())
+                        .findFirst()
+                        .orElse(reports.getFirst()));
+            }
+        });
+    }
+
+    private static boolean saysTheSame(RecoveryReport a, RecoveryReport b) {
+        return a.incarnation() == b.incarnation()
+                && a.fromOffset() == b.fromOffset()
+                && a.toOffset() == b.toOffset()
+                && a.detail().equals(b.detail());
+    }
+
+    private List<KeptReport> change(Consumer<List<KeptReport>> change) {
+        metadata.create(PATH, JSON.writeValueAsBytes(List.of()));
+        return parse(metadata.update(PATH, stored -> {
+            List<KeptReport> reports = parse(stored);
+            change.accept(reports);
+            return JSON.writeValueAsBytes(reports);
+        }));
+    }
+
+    @Override
+    public List<RecoveryReport> list() {
+        return kept().stream().map(KeptReport::report).toList();
+    }
+
+    @Override
+    public List<KeptReport> kept() {
+        ClusterMetadata.Value value = metadata.getLatest(PATH);
+        return value == null ? List.of() : parse(value.bytes());
+    }
+
+    @Override
+    public @Nullable KeptReport resolve(long id, Instant time) {
+        List<KeptReport> reports = change(all -> all.replaceAll(
+                kept -> kept.id() == id && kept.isOpen() ? new KeptReport(id, kept.report(), time) : kept));
+        return reports.stream().filter(kept -> kept.id() == id).findFirst().orElse(null);
+    }
+
+    private static List<KeptReport> parse(byte[] stored) {
+        return JSON.readValue(stored, new TypeReference<ArrayList<KeptReport>>() {});
+    }
+}

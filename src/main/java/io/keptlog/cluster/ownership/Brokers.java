@@ -1,0 +1,331 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ownership;
+
+import io.keptlog.cluster.metadata.ClusterMetadata;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.json.JsonMapper;
+
+/**
+ * The live brokers, and the locks of the partitions that they own. Registrations and locks are ephemeral values. As long as a broker finds its own registration,
+ * created by its present session, it also holds all locks of that session, and it renews a short lease. After the lease has expired, other brokers may
+ * own what this one thinks it owns. A lock decides which broker tries to write; BookKeeper's fencing decides which one can. While a broker starts or stops, it is
+ * paused: it is live, but has no share of the partitions. Thread-safe, but only one thread may call {@link #keepAlive} and {@link #resume}.
+ */
+public final class Brokers {
+    private static final Logger LOG = LoggerFactory.getLogger(Brokers.class);
+    private static final String PATH = ClusterMetadata.ROOT + "/brokers";
+    private static final String PAUSED = ClusterMetadata.ROOT + "/paused-brokers";
+    private static final String OWNERS = ClusterMetadata.ROOT + "/owners/";
+    /** Brokers of other versions may register with other members. */
+    private static final JsonMapper JSON = JsonMapper.builder()
+            .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+            .disable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
+            .build();
+
+    private final ClusterMetadata metadata;
+    private final Broker self;
+    private final long leaseNanos;
+    private final Consumer<String> gone;
+    private final Map<String, Broker> known = new ConcurrentHashMap<>();
+    private volatile long provenNanos;
+    private volatile boolean proven;
+    private boolean registered;
+    /** Whether partitions of an ended session may still be open. True at first, when there are none. */
+    private boolean lost = true;
+
+    private volatile boolean paused = true;
+    private volatile List<Broker> live = List.of();
+    /** The live brokers that are not paused. */
+    private volatile List<Broker> sharing = List.of();
+
+    private volatile long unchangedSinceNanos = System.nanoTime();
+
+    /**
+     * Paused until {@link #resume}.
+     *
+     * @param sessionTimeoutMillis of the metadata store; the lease is half of it. The leader hears of a session's requests to other servers with a delay of up to half a
+     *     tick, and a session lasts at least two ticks
+     * @param gone is told the peer address of a broker whose session has ended
+     */
+    public Brokers(ClusterMetadata metadata, Broker self, int sessionTimeoutMillis, Consumer<String> gone) {
+        this.gone = gone;
+        this.metadata = metadata;
+        this.self = self;
+        this.leaseNanos = sessionTimeoutMillis * 1_000_000L / 2;
+    }
+
+    public Broker self() {
+        return self;
+    }
+
+    /**
+     * Renews the lease, registers again if the session has ended, and reads the other live brokers. After an exception, call it again; it still reports an ended
+     * session.
+     *
+     * @return false if the session that held this broker's locks has ended. Then close all partitions and call {@link #letGo}; there is no lease
+     *     before that
+     */
+    public boolean keepAlive() {
+        long before = System.nanoTime();
+        String path = PATH + "/" + self.id();
+        // Another server than the leader might not know yet that the leader has ended the session.
+        ClusterMetadata.Value own = metadata.getLatest(path);
+        if (own == null || !own.mine()) {
+            proven = false;
+            lost = true;
+            register(path, own);
+        } else if (!lost) {
+            provenNanos = before;
+            proven = true;
+        }
+        refresh();
+        return !lost;
+    }
+
+    /** All partitions of the ended session are closed. */
+    public void letGo() {
+        lost = false;
+    }
+
+    private void register(String path, ClusterMetadata.@Nullable Value leftover) {
+        if (leftover != null) {
+            // It belongs to the ended session, which would delete it later, when it is the new registration.
+            metadata.delete(path);
+        }
+        if (!registered) {
+            withdrawFormerRuns();
+            registered = true;
+        }
+        storePause();
+        metadata.createEphemeral(path, JSON.writeValueAsBytes(self));
+    }
+
+    /** After a crash, the former run of this broker is listed until its session ends, and others would still send requests there. */
+    private void withdrawFormerRuns() {
+        refresh();
+        for (Broker broker : live) {
+            if (hasMyName(broker)) {
+                metadata.delete(PATH + "/" + broker.id());
+            }
+        }
+    }
+
+    private boolean hasMyName(Broker other) {
+        return other.name().equals(self.name()) && !other.id().equals(self.id());
+    }
+
+    private static void reportTwin(Broker twin) {
+        LOG.error(
+                "The broker at {} is also named '{}'. Only one of the two gets partitions, and each interrupts the other when it starts."
+                        + " Give each broker its own keptlog.cluster.broker-name.",
+                twin.peerAddress(),
+                twin.name());
+    }
+
+    /** Gives up this broker's share of the partitions. It keeps what it owns until it hands it over. */
+    public void pause() {
+        paused = true;
+        sharing = sharing.stream().filter(broker -> !broker.equals(self)).toList();
+        storePause();
+    }
+
+    private synchronized void storePause() {
+        // One that an ended session has left behind would be deleted later.
+        metadata.delete(PAUSED + "/" + self.id());
+        if (paused) {
+            metadata.createEphemeral(PAUSED + "/" + self.id(), new byte[0]);
+        }
+    }
+
+    /** Takes a share of the partitions. */
+    void resume() {
+        paused = false;
+        storePause();
+        refresh();
+    }
+
+    /** Whether the metadata store has not confirmed the session for as long as a session lasts. */
+    boolean isCutOff() {
+        return !proven || System.nanoTime() - provenNanos > 2 * leaseNanos;
+    }
+
+    boolean isPaused() {
+        return paused;
+    }
+
+    private void refresh() {
+        var now = new ArrayList<Broker>();
+        for (String id : metadata.children(PATH)) {
+            Broker broker = known.get(id);
+            if (broker == null) {
+                ClusterMetadata.Value value = metadata.get(PATH + "/" + id);
+                if (value == null) {
+                    continue;
+                }
+                broker = JSON.readValue(value.text(), Broker.class);
+                known.put(id, broker);
+            }
+            now.add(broker);
+        }
+        now.sort(Comparator.comparing(Broker::name).thenComparing(Broker::id));
+        if (!now.equals(live)) {
+            List<Broker> before = live;
+            live = List.copyOf(now);
+            before.stream()
+                    .map(Broker::peerAddress)
+                    .filter(address ->
+                            now.stream().noneMatch(b -> b.peerAddress().equals(address)))
+                    .forEach(gone);
+            known.values().retainAll(now);
+            if (registered) {
+                now.stream().filter(this::hasMyName).forEach(Brokers::reportTwin);
+            }
+        }
+        // Read after the live brokers, because a broker that starts is paused before it is registered.
+        List<String> pausedIds = metadata.children(PAUSED);
+        now.removeIf(broker -> broker.equals(self) ? paused : pausedIds.contains(broker.id()));
+        if (!now.equals(sharing)) {
+            sharing = List.copyOf(now);
+            unchangedSinceNanos = System.nanoTime();
+        }
+    }
+
+    /** The newest format of the catalog that every registered broker knows. */
+    public int catalogFormat() {
+        int format = self.catalogFormat();
+        for (String id : metadata.children(PATH)) {
+            ClusterMetadata.Value value = metadata.getLatest(PATH + "/" + id);
+            if (value != null) {
+                format = Math.min(
+                        format, JSON.readValue(value.text(), Broker.class).catalogFormat());
+            }
+        }
+        return format;
+    }
+
+    /** Whether the path belongs to a broker that is live or paused. */
+    public static boolean concerns(String path) {
+        return path.startsWith(PATH) || path.startsWith(PAUSED);
+    }
+
+    /** Whether this broker certainly still holds its locks. */
+    public boolean leaseHolds() {
+        return proven && System.nanoTime() - provenNanos < leaseNanos;
+    }
+
+    public List<Broker> live() {
+        return live;
+    }
+
+    /** The live brokers that have a share of the partitions. */
+    public List<Broker> sharing() {
+        return sharing;
+    }
+
+    @Nullable
+    Broker find(String id) {
+        return live.stream()
+                .filter(broker -> broker.id().equals(id))
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** How long the set of brokers that share the partitions has not changed. */
+    long unchangedNanos() {
+        return System.nanoTime() - unchangedSinceNanos;
+    }
+
+    /**
+     * The broker that should own a partition, by rendezvous hashing: a broker that joins or leaves moves only its own share. If all brokers are paused, this is the one
+     * that is asked.
+     */
+    Broker preferredOwner(String partition) {
+        Broker best = self;
+        long bestScore = Long.MIN_VALUE;
+        for (Broker broker : sharing) {
+            long score = score(partition, broker.name());
+            if (score > bestScore) {
+                best = broker;
+                bestScore = score;
+            }
+        }
+        return best;
+    }
+
+    /** The broker with the highest score should own the partition. Brokers of all versions must agree on it. */
+    public static long score(String partition, String broker) {
+        var crc = new CRC32C();
+        crc.update((broker + "/" + partition).getBytes(StandardCharsets.UTF_8));
+        long z = crc.getValue() * 0x9E37_79B9_7F4A_7C15L;
+        z = (z ^ (z >>> 29)) * 0xBF58_476D_1CE4_E5B9L;
+        return z ^ (z >>> 32);
+    }
+
+    /** The partition whose lock is stored at a path, or null. */
+    public static @Nullable String lockedPartition(String path) {
+        return path.startsWith(OWNERS) ? path.substring(OWNERS.length()) : null;
+    }
+
+    /** Returns whether this broker's session holds the lock now. */
+    boolean lock(String partition) {
+        return metadata.createEphemeral(OWNERS + partition, self.id().getBytes(StandardCharsets.UTF_8))
+                || holdsLock(partition);
+    }
+
+    boolean holdsLock(String partition) {
+        ClusterMetadata.Value lock = metadata.get(OWNERS + partition);
+        return lock != null && lock.mine();
+    }
+
+    /** The ID of the broker that holds the lock, or null. */
+    @Nullable
+    String lockHolder(String partition) {
+        ClusterMetadata.Value lock = metadata.get(OWNERS + partition);
+        return lock == null ? null : lock.text();
+    }
+
+    /** The names of the live brokers that hold these locks, in the same order. */
+    public List<Optional<String>> lockHolders(List<String> partitions) {
+        return metadata.texts(partitions.stream().map(p -> OWNERS + p).toList()).stream()
+                .map(id -> id.map(this::find).map(Broker::name))
+                .toList();
+    }
+
+    /** Does nothing if this broker's session does not hold the lock. */
+    void unlock(String partition) {
+        if (holdsLock(partition)) {
+            metadata.delete(OWNERS + partition);
+        }
+    }
+
+    /** Unregisters, so that other brokers take over at once and not after the end of the session. */
+    public void leave() {
+        if (leaseHolds()) {
+            proven = false;
+            metadata.delete(PATH + "/" + self.id());
+        }
+    }
+
+    /**
+     * A broker as it registers itself, in JSON.
+     *
+     * @param id new after each restart
+     * @param name the same after a restart; decides which partitions are its share
+     * @param httpAddress {@code host:port} for clients
+     * @param peerAddress {@code host:port} for other brokers
+     * @param catalogFormat the newest format of the catalog that it knows
+     */
+    public record Broker(String id, String name, String httpAddress, String peerAddress, int catalogFormat) {}
+}

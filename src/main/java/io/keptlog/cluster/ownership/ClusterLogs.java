@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ownership;
+
+import io.keptlog.cluster.ledgers.PartitionStorage;
+import io.keptlog.cluster.peer.PeerClient;
+import io.keptlog.cluster.support.SharedBytes;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability;
+import io.keptlog.domain.Durability.AtRisk;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Fault;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.PartitionSpec.LogOptions;
+import io.keptlog.domain.catalog.CatalogState.Tombstone;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.PartitionLog.LogStatus;
+import io.keptlog.storage.PartitionLogs;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * All partitions of the cluster, whichever broker owns them. The catalog says which ones exist. A record in the metadata store is created before the catalog names
+ * a partition, so that a new partition differs from one that has lost its ledgers. Thread-safe.
+ */
+public final class ClusterLogs implements PartitionLogs {
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterLogs.class);
+    private static final int CLOSE_MILLIS = 2_000;
+
+    private final Catalog catalog;
+    private final PartitionStorage storage;
+    private final PartitionOwnership ownership;
+    private final PartitionRouter router;
+    private final PartitionHandover handover;
+    private final PeerClient peers;
+    private final SharedBytes unread;
+    private final Runnable partitionsCreated;
+    private final Map<PartitionRef, ForwardingLog> logs = new ConcurrentHashMap<>();
+    private volatile boolean draining;
+
+    /**
+     * @param partitionsCreated runs when there are new partitions to own
+     */
+    public ClusterLogs(
+            Catalog catalog,
+            PartitionStorage storage,
+            PartitionOwnership ownership,
+            PartitionRouter router,
+            PartitionHandover handover,
+            PeerClient peers,
+            SharedBytes unread,
+            Runnable partitionsCreated) {
+        this.catalog = catalog;
+        this.storage = storage;
+        this.ownership = ownership;
+        this.router = router;
+        this.handover = handover;
+        this.peers = peers;
+        this.unread = unread;
+        this.partitionsCreated = partitionsCreated;
+    }
+
+    @Override
+    public void prepare(List<PartitionSpec> specs) {
+        specs.forEach(storage::create);
+    }
+
+    @Override
+    public void open(List<PartitionSpec> specs) {
+        partitionsCreated.run();
+    }
+
+    @Override
+    public void discard(List<PartitionSpec> specs) {
+        specs.forEach(storage::discard);
+    }
+
+    @Override
+    public @Nullable ForwardingLog find(PartitionRef ref) {
+        PartitionSpec spec = catalog.state().findPartition(ref);
+        if (spec == null) {
+            logs.remove(ref);
+            return null;
+        }
+        if (draining) {
+            throw KeptlogException.retryable(ErrorCode.SHUTTING_DOWN, "This broker is shutting down.", 1);
+        }
+        ForwardingLog log = logs.get(ref);
+        if (log == null || !log.spec().equals(spec)) {
+            log = new ForwardingLog(spec, ownership, router, peers, unread.share());
+            logs.put(ref, log);
+        }
+        return log;
+    }
+
+    /** Only the partitions that this broker owns, so that each background task runs on one broker. */
+    @Override
+    public Collection<PartitionLog> all() {
+        return ownership.open().stream().<PartitionLog>map(OwnedPartition::log).toList();
+    }
+
+    @Override
+    public List<Tombstone> remove(Collection<Tombstone> removals) {
+        var removed = new ArrayList<Tombstone>();
+        for (Tombstone removal : removals) {
+            try {
+                remove(new PartitionSpec(
+                        removal.ref(), removal.incarnation(), LogOptions.defaults(Durability.REPLICATED)));
+                removed.add(removal);
+            } catch (KeptlogException e) {
+                LOG.warn("the ledgers of deleted partition {} are not deleted yet: {}", removal.ref(), e.reason());
+            }
+        }
+        return removed;
+    }
+
+    private void remove(PartitionSpec spec) {
+        OwnedPartition owned = ownership.find(spec);
+        if (owned != null) {
+            ownership.release(owned, Deadline.inMillis(1));
+        }
+        storage.delete(spec);
+    }
+
+    @Override
+    public List<Fault> faults() {
+        var faults = new ArrayList<Fault>();
+        if (ownership.isCutOff()) {
+            faults.add(new Fault("metadata store", "This broker has no session with ZooKeeper.", true));
+        }
+        for (OwnedPartition owned : ownership.open()) {
+            if (owned.log().status().state() == LogStatus.State.READ_ONLY) {
+                faults.add(new Fault(
+                        "partition " + owned.spec().ref(), "read-only until there are enough bookies", false));
+            }
+        }
+        ownership.damaged().forEach((spec, reason) -> faults.add(new Fault("partition " + spec.ref(), reason, false)));
+        return faults;
+    }
+
+    /** The ack quorum has every acknowledged message on its journals. */
+    @Override
+    public AtRisk atRisk() {
+        return AtRisk.NOTHING;
+    }
+
+    @Override
+    public List<PartitionRef> drain(Deadline deadline) {
+        draining = true;
+        return ownership.open().stream()
+                .filter(owned -> !owned.drain(deadline))
+                .map(owned -> owned.spec().ref())
+                .toList();
+    }
+
+    /** Hands over what this broker still owns, so that other brokers need not wait for the end of this session. */
+    @Override
+    public void close() {
+        draining = true;
+        // They take no writes any more, so nothing is gained by moving few at a time.
+        handover.leave(Deadline.inMillis(0), Deadline.inMillis(CLOSE_MILLIS));
+    }
+}

@@ -1,0 +1,248 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ownership;
+
+import io.keptlog.cluster.ledgers.LedgerSyncTarget;
+import io.keptlog.cluster.ledgers.ReadMemory;
+import io.keptlog.cluster.peer.PeerClient;
+import io.keptlog.cluster.support.ClusterErrors;
+import io.keptlog.cluster.support.SharedBytes;
+import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.DepthReport.KeptDepth;
+import io.keptlog.domain.Durability;
+import io.keptlog.domain.Durability.Evidence;
+import io.keptlog.domain.Durability.Visibility;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Limits;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.Slice;
+import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.PartitionLog.Appended;
+import io.keptlog.storage.PartitionLog.LogStatus;
+import io.keptlog.storage.SyncTarget;
+import io.keptlog.storage.TailWatch;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Function;
+
+/** A partition as any broker sees it: each call goes to the partition's owner, which is this broker or one hop away. Thread-safe. */
+public final class ForwardingLog implements PartitionLog, LedgerSyncTarget {
+    private static final int WATCH_MILLIS = 10_000;
+    private static final long WATCH_RETRY_NANOS = 200_000_000;
+
+    private final PartitionSpec spec;
+    private final PartitionOwnership ownership;
+    private final PartitionRouter router;
+    private final PeerClient peers;
+    private final SharedBytes.Share unread;
+    private final AtomicLong persistedEnd = new AtomicLong();
+    private final TailWatch watch = new TailWatch(this::startWatching);
+    private final AtomicBoolean watching = new AtomicBoolean();
+
+    /** @param unread memory for messages from other brokers that readers have not taken yet */
+    ForwardingLog(
+            PartitionSpec spec,
+            PartitionOwnership ownership,
+            PartitionRouter router,
+            PeerClient peers,
+            SharedBytes.Share unread) {
+        this.spec = spec;
+        this.ownership = ownership;
+        this.router = router;
+        this.peers = peers;
+        this.unread = unread;
+    }
+
+    @Override
+    public PartitionSpec spec() {
+        return spec;
+    }
+
+    private <T> T ask(Deadline deadline, Function<PartitionLog, T> here, Function<String, T> there) {
+        return router.readFromOwner(spec, deadline, owned -> here.apply(owned.log()), there);
+    }
+
+    private static Deadline readDeadline() {
+        return Deadline.inMillis(Limits.LEDGER_READ_MAX_MILLIS);
+    }
+
+    @Override
+    public Appended append(MessageBatch batch, Deadline deadline) {
+        return router.callOwner(spec, deadline, owned -> owned.log().append(batch, deadline), address -> {
+            PeerClient.Stored stored = peers.append(address, spec, batch, deadline);
+            persistedEnd.accumulateAndGet(stored.persistedEnd(), Math::max);
+            return new Appended(
+                    stored.baseOffset(),
+                    stored.endOffset(),
+                    stored.epoch(),
+                    stored.duplicate(),
+                    new ForwardedAppend(stored.evidence()));
+        });
+    }
+
+    /** A batch that the owner has waited for already. */
+    private final class ForwardedAppend implements LedgerSyncTarget {
+        private final Evidence evidence;
+
+        ForwardedAppend(Evidence evidence) {
+            this.evidence = evidence;
+        }
+
+        @Override
+        public Evidence awaitReplicated(long end, Deadline deadline) {
+            return evidence;
+        }
+
+        @Override
+        public long persistedEnd() {
+            return ForwardingLog.this.persistedEnd();
+        }
+    }
+
+    @Override
+    public SyncTarget syncTarget() {
+        return this;
+    }
+
+    @Override
+    public Evidence awaitReplicated(long end, Deadline deadline) {
+        try {
+            Evidence evidence = router.callOwner(
+                    spec,
+                    deadline,
+                    owned -> owned.log().awaitReplicated(end, deadline),
+                    address -> peers.awaitReplicated(address, spec, end, deadline));
+            if (evidence.durability() == Durability.PERSISTED) {
+                persistedEnd.accumulateAndGet(end, Math::max);
+            }
+            return evidence;
+        } catch (KeptlogException e) {
+            throw ClusterErrors.afterAppend(e);
+        }
+    }
+
+    /** Needed for the receipt of a write, which must not fail any more. So this asks nobody and returns what this broker knows. */
+    @Override
+    public long persistedEnd() {
+        OwnedPartition owned = ownership.find(spec);
+        return owned == null
+                ? persistedEnd.get()
+                : persistedEnd.accumulateAndGet(owned.log().persistedEnd(), Math::max);
+    }
+
+    @Override
+    public Slice read(long fromOffset, int maxMessages, long maxBytes, Visibility visibility) {
+        Deadline deadline = readDeadline();
+        return ask(
+                deadline,
+                log -> log.read(fromOffset, maxMessages, maxBytes, visibility),
+                address -> counted(peers.read(address, spec, fromOffset, maxMessages, maxBytes, deadline)));
+    }
+
+    private Slice counted(Slice slice) {
+        long bytes = slice.heapBytes();
+        if (!unread.tryTake(bytes)) {
+            throw ReadMemory.noMemory();
+        }
+        return slice.whenClosed(() -> unread.giveBack(bytes));
+    }
+
+    @Override
+    public long offsetAt(long timestampMicros, Visibility visibility) {
+        Deadline deadline = readDeadline();
+        return ask(
+                deadline,
+                log -> log.offsetAt(timestampMicros, visibility),
+                address -> peers.offsetAt(address, spec, timestampMicros, deadline));
+    }
+
+    @Override
+    public LogStatus status() {
+        Deadline deadline = readDeadline();
+        return ask(deadline, PartitionLog::status, address -> peers.status(address, spec, deadline));
+    }
+
+    @Override
+    public List<SealedSegment> sealedSegments() {
+        Deadline deadline = readDeadline();
+        return ask(deadline, PartitionLog::sealedSegments, address -> peers.sealedSegments(address, spec, deadline));
+    }
+
+    @Override
+    public List<SealedSegment> deleteSegments(long endOffset, Gap.Reason reason) {
+        Deadline deadline = readDeadline();
+        return router.callOwner(
+                spec,
+                deadline,
+                owned -> owned.log().deleteSegments(endOffset, reason),
+                address -> peers.deleteSegments(address, spec, endOffset, reason, deadline));
+    }
+
+    /**
+     * The state of the copies as the owner knows it.
+     *
+     * @param here tells it for a partition that this broker owns
+     */
+    public KeptDepth keptDepth(Function<PartitionSpec, KeptDepth> here, Deadline deadline) {
+        return ask(deadline, log -> here.apply(log.spec()), address -> peers.auditedCopies(address, spec, deadline));
+    }
+
+    /** The ledgers as the owner knows them, or as the metadata store describes them if the partition cannot be opened. */
+    public List<LedgerReplication> ledgers() {
+        Deadline deadline = readDeadline();
+        try {
+            return router.readFromOwner(
+                    spec, deadline, ownership::ledgers, address -> peers.ledgers(address, spec, deadline));
+        } catch (KeptlogException e) {
+            if (e.code() != ErrorCode.PARTITION_DAMAGED && e.code() != ErrorCode.QUORUM_UNAVAILABLE) {
+                throw e;
+            }
+            return ownership.storedLedgers(spec);
+        }
+    }
+
+    @Override
+    public TailWatch watch(Visibility visibility) {
+        return watch;
+    }
+
+    /** However many readers wait here, only one virtual thread asks the owner for them. It ends when nobody waits any more. */
+    private void startWatching() {
+        if (!watching.get() && watching.compareAndSet(false, true)) {
+            var unused = Thread.ofVirtual().name("forwarded-watch").start(this::watchOwner);
+        }
+    }
+
+    private void watchOwner() {
+        long known = 0;
+        while (watch.isWatched()) {
+            try {
+                long end = awaitEndBeyond(known, Deadline.inMillis(WATCH_MILLIS));
+                if (end != known) {
+                    known = end;
+                    watch.tell();
+                }
+            } catch (RuntimeException e) {
+                // The readers look for themselves, and get the error.
+                watch.tell();
+                LockSupport.parkNanos(this, WATCH_RETRY_NANOS);
+            }
+        }
+        watching.set(false);
+        if (watch.isWatched()) {
+            startWatching();
+        }
+    }
+
+    private long awaitEndBeyond(long known, Deadline deadline) {
+        return ask(
+                deadline,
+                log -> log.watch(Visibility.TOPIC).awaitBeyond(known, log.syncTarget()::persistedEnd, deadline),
+                address -> peers.awaitBeyond(address, spec, known, deadline));
+    }
+}

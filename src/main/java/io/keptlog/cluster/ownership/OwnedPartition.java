@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ownership;
+
+import io.keptlog.cluster.ledgers.LedgerLog;
+import io.keptlog.cluster.ledgers.OffsetLedger;
+import io.keptlog.cluster.ledgers.OwnedLog;
+import io.keptlog.cluster.ledgers.PartitionStorage;
+import io.keptlog.cluster.support.ClusterErrors;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.PartitionSpec;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** A partition that this broker owns: its log and its consumer offsets, which are opened when they are first needed. Thread-safe. */
+public final class OwnedPartition {
+    private final OwnedLog log;
+    private final Supplier<OffsetLedger> openOffsets;
+    /** Maintenance may wait for bookies; only one runs at a time. */
+    final AtomicBoolean maintaining = new AtomicBoolean();
+
+    private @Nullable OffsetLedger offsets;
+    private boolean closed;
+
+    public OwnedPartition(OwnedLog log, Supplier<OffsetLedger> openOffsets) {
+        this.log = log;
+        this.openOffsets = openOffsets;
+    }
+
+    public PartitionSpec spec() {
+        return log.spec();
+    }
+
+    /** The name of everything that is stored for this partition. */
+    String name() {
+        return PartitionStorage.name(spec());
+    }
+
+    public OwnedLog log() {
+        return log;
+    }
+
+    /** Null while the partition is read-only. */
+    public @Nullable LedgerLog writableLog() {
+        return log instanceof LedgerLog writable ? writable : null;
+    }
+
+    synchronized OffsetLedger offsets() {
+        if (closed) {
+            throw ClusterErrors.notPrimary();
+        }
+        if (offsets != null && offsets.broken()) {
+            offsets.close();
+            offsets = null;
+        }
+        if (offsets == null) {
+            offsets = openOffsets.get();
+        }
+        return offsets;
+    }
+
+    /** Refuses new messages and offsets. Returns whether those in flight were answered in time. */
+    boolean drain(Deadline deadline) {
+        LedgerLog writable = writableLog();
+        boolean messages = writable == null || writable.drain(deadline);
+        OffsetLedger open;
+        synchronized (this) {
+            closed = true;
+            open = offsets;
+        }
+        return (open == null || open.drain(deadline)) && messages;
+    }
+
+    synchronized void close() {
+        closed = true;
+        if (offsets != null) {
+            offsets.close();
+        }
+        log.close();
+    }
+}

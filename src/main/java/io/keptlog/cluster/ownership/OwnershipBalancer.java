@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ownership;
+
+import io.keptlog.cluster.ledgers.LedgerClient;
+import io.keptlog.cluster.ledgers.LedgerLog;
+import io.keptlog.cluster.ledgers.PartitionStorage;
+import io.keptlog.cluster.metadata.ClusterCatalog;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.PeriodicTask;
+import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.domain.catalog.CatalogState;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Spreads the partitions over the live brokers. Twice a second, on one thread, a broker renews its lease, takes the partitions of its share that nobody owns, hands
+ * over those of another broker's share, and maintains the logs that it owns. What fails is tried again in the next round.
+ */
+public final class OwnershipBalancer implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(OwnershipBalancer.class);
+    /** Partitions move only after the set of brokers has been the same for this long. */
+    private static final long STABLE_NANOS = TimeUnit.SECONDS.toNanos(3);
+
+    /** A move takes about ten times as long as preparing the next owner does. */
+    private static final int QUICK_MILLIS = 50;
+    /** After this time, partitions also move to a broker that stays slow. */
+    private static final long PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+    private static final int WAIT_MILLIS = 2_000;
+    private static final int HANDOVER_MILLIS = 30_000;
+
+    /** They mostly wait for the metadata store and the bookies. */
+    private static final int OPENINGS_AT_ONCE = 100;
+
+    private final ClusterCatalog catalog;
+    private final Brokers brokers;
+    private final PartitionOwnership ownership;
+    private final PartitionRouter router;
+    private final PartitionHandover handover;
+    private final LedgerClient client;
+    private final Executor executor;
+    private final Semaphore openings = new Semaphore(OPENINGS_AT_ONCE);
+    private final AtomicBoolean handingOver = new AtomicBoolean();
+    private volatile boolean resumed;
+    private final CompletableFuture<Void> hasShare = new CompletableFuture<>();
+    private final PeriodicTask task = new PeriodicTask("ownership-balancer", Duration.ofMillis(500), this::round);
+
+    public OwnershipBalancer(
+            ClusterCatalog catalog,
+            Brokers brokers,
+            PartitionOwnership ownership,
+            PartitionRouter router,
+            PartitionHandover handover,
+            LedgerClient client,
+            Executor executor) {
+        this.catalog = catalog;
+        this.brokers = brokers;
+        this.ownership = ownership;
+        this.router = router;
+        this.handover = handover;
+        this.client = client;
+        this.executor = executor;
+    }
+
+    public void start() {
+        task.start(Duration.ZERO);
+    }
+
+    /** Takes this broker's share of the partitions from the next round on. The result completes when the other brokers can know that. */
+    public CompletableFuture<Void> resume() {
+        resumed = true;
+        task.wake();
+        return hasShare;
+    }
+
+    /** Starts the next round at once. */
+    public void wake() {
+        task.wake();
+    }
+
+    private void round() {
+        if (!brokers.keepAlive()) {
+            LOG.warn(
+                    "The session with the metadata store has ended, and other brokers may have taken over: partitions={}",
+                    ownership.open().size());
+            ownership.dropAll();
+            router.forgetOtherOwners();
+            brokers.letGo();
+            return;
+        }
+        if (resumed) {
+            // After a failure, the next round tries again.
+            brokers.resume();
+            resumed = false;
+            hasShare.complete(null);
+        }
+        CatalogState state = catalog.refresh();
+        client.bookies().avoidSlow();
+        ownership.open().forEach(this::maintain);
+        ownership.releaseUnusedLocks();
+        balance(state);
+    }
+
+    private void maintain(OwnedPartition partition) {
+        if (!ownership.exists(partition.spec())) {
+            ownership.drop(partition);
+        } else if (partition.maintaining.compareAndSet(false, true)) {
+            executor.execute(() -> {
+                try {
+                    maintain(partition, catalog.policy(partition.spec().ref()));
+                } catch (KeptlogException e) {
+                    LOG.debug(
+                            "partition {} could not be maintained: {}",
+                            partition.spec().ref(),
+                            e.reason());
+                } finally {
+                    partition.maintaining.set(false);
+                }
+            });
+        }
+    }
+
+    private void maintain(OwnedPartition partition, QuorumPolicy policy) {
+        partition.log().trimCaches();
+        LedgerLog log = partition.writableLog();
+        if (log != null) {
+            log.maintain(policy);
+        }
+        // A read-only partition is opened again when there are enough bookies.
+        if (log == null ? canCreateLedger(policy) : log.lost()) {
+            ownership.drop(partition);
+        }
+    }
+
+    private boolean canCreateLedger(QuorumPolicy policy) {
+        return client.bookies().shortage(policy, Deadline.inMillis(WAIT_MILLIS)) == null;
+    }
+
+    private void balance(CatalogState state) {
+        if (brokers.isPaused()) {
+            return;
+        }
+        var missing = new ArrayList<PartitionSpec>();
+        var others = new ArrayList<OwnedPartition>();
+        for (var stream : state.streams().values()) {
+            for (var topic : stream.topics().values()) {
+                for (PartitionSpec spec : topic.specs()) {
+                    boolean share =
+                            brokers.preferredOwner(PartitionStorage.name(spec)).equals(brokers.self());
+                    OwnedPartition owned = ownership.find(spec);
+                    if (share && !ownership.owns(spec)) {
+                        missing.add(spec);
+                    } else if (!share && owned != null) {
+                        others.add(owned);
+                    }
+                }
+            }
+        }
+        // So that partitions that cannot be opened don't use up every round.
+        Collections.shuffle(missing);
+        missing.forEach(this::openInBackground);
+        if (!others.isEmpty() && brokers.unchangedNanos() > STABLE_NANOS && handingOver.compareAndSet(false, true)) {
+            executor.execute(() -> handOver(others));
+        }
+    }
+
+    private void openInBackground(PartitionSpec spec) {
+        if (openings.tryAcquire()) {
+            executor.execute(() -> {
+                try {
+                    if (ownership.isFree(spec)) {
+                        ownership.acquire(spec);
+                    }
+                } catch (KeptlogException e) {
+                    LOG.debug("partition {} was not taken: {}", spec.ref(), e.reason());
+                } finally {
+                    openings.release();
+                }
+            });
+        }
+    }
+
+    /** The new owner needs a new ledger. If it could not create one, the partition stays here, where its open ledger still takes writes. */
+    private void handOver(List<OwnedPartition> partitions) {
+        try {
+            partitions.stream()
+                    .filter(partition ->
+                            canCreateLedger(catalog.policy(partition.spec().ref())))
+                    // Broker by broker, so that a slow one holds up only its own share.
+                    .collect(Collectors.groupingBy(partition -> brokers.preferredOwner(partition.name())))
+                    .values()
+                    .forEach(share ->
+                            handover.handOver(share, this::nextOwnerIsReady, null, Deadline.inMillis(HANDOVER_MILLIS)));
+        } catch (KeptlogException e) {
+            LOG.debug("partitions were not handed over: {}", e.reason());
+        } finally {
+            handingOver.set(false);
+        }
+    }
+
+    /** A broker that has just started is slow under load until its code is compiled. Meanwhile, the partition is better off here. */
+    private boolean nextOwnerIsReady(OwnedPartition partition) {
+        var quick = Deadline.inMillis(QUICK_MILLIS);
+        return handover.prepare(brokers.preferredOwner(partition.name()))
+                && (!quick.passed() || brokers.unchangedNanos() > PATIENCE_NANOS);
+    }
+
+    @Override
+    public void close() {
+        task.close();
+    }
+}

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ownership;
+
+import io.keptlog.cluster.ownership.Brokers.Broker;
+import io.keptlog.cluster.peer.PeerClient;
+import io.keptlog.cluster.support.PriorityExecutor;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.storage.PartitionLog.LogStatus;
+import java.util.List;
+import java.util.LongSummaryStatistics;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Moves partitions from this broker to the brokers that should own them: releases each one, and makes its next owner open it. Thread-safe. */
+public final class PartitionHandover {
+    private static final Logger LOG = LoggerFactory.getLogger(PartitionHandover.class);
+    private static final int LEAVE_RETRY_MILLIS = 12;
+    private static final int OPEN_RETRY_MILLIS = 50;
+    private static final int DRAIN_MILLIS = 2_000;
+    private static final int PREPARE_MILLIS = 1_000;
+    private static final int OPEN_ATTEMPTS = 5;
+
+    private final Brokers brokers;
+    private final PartitionOwnership ownership;
+    private final PeerClient peers;
+    private final Executor moves;
+
+    public PartitionHandover(Brokers brokers, PartitionOwnership ownership, PeerClient peers, Executor executor) {
+        this.brokers = brokers;
+        this.ownership = ownership;
+        this.peers = peers;
+        this.moves = new PriorityExecutor(executor);
+    }
+
+    /**
+     * Hands partitions over to the brokers that should own them, and waits until those have opened them. Moves few at a time.
+     *
+     * @param lastStart all moves start before it, even if that takes more at a time; null if there is no hurry
+     * @param mayMove is asked right before each move; after a no, the remaining partitions stay
+     */
+    void handOver(
+            List<OwnedPartition> partitions,
+            Predicate<OwnedPartition> mayMove,
+            @Nullable Deadline lastStart,
+            Deadline deadline) {
+        long start = System.nanoTime();
+        var paced = new PacedMoves(moves);
+        int left = partitions.size();
+        for (OwnedPartition partition : partitions) {
+            Deadline due = lastStart == null ? deadline : Deadline.inNanos(lastStart.remainingNanos() / left--);
+            if (!paced.awaitTurn(due, deadline) || !mayMove.test(partition)) {
+                break;
+            }
+            paced.start(() -> handOver(partition, deadline));
+        }
+        if (!paced.awaitAll(deadline)) {
+            LOG.info("Not all partitions were handed over in time; their next owners recover them.");
+        }
+        LongSummaryStatistics durations = paced.durations();
+        if (durations.getCount() > 0) {
+            LOG.info(
+                    "Partitions handed over: count={} duration_ms={} longest_ms={}",
+                    durations.getCount(),
+                    TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start),
+                    durations.getMax());
+        }
+    }
+
+    /** Prepares the next owner of partitions, which takes it a few round trips to the metadata store. Returns whether it has answered. */
+    boolean prepare(Broker next) {
+        if (next.equals(brokers.self())) {
+            return false;
+        }
+        try {
+            peers.catalogChanged(next.peerAddress(), Deadline.inMillis(PREPARE_MILLIS));
+            return true;
+        } catch (KeptlogException e) {
+            LOG.debug("broker {} does not answer yet: {}", next.name(), e.reason());
+            return false;
+        }
+    }
+
+    private void handOver(OwnedPartition partition, Deadline deadline) {
+        ownership.moveBegins();
+        try {
+            ownership.release(partition, Deadline.inMillis(DRAIN_MILLIS));
+            Broker next = brokers.preferredOwner(partition.name());
+            if (!next.equals(brokers.self())) {
+                open(next, partition.spec(), deadline);
+            }
+        } catch (KeptlogException e) {
+            LOG.debug("partition {} was not handed over: {}", partition.spec().ref(), e.reason());
+        }
+    }
+
+    private void open(Broker next, PartitionSpec spec, Deadline deadline) {
+        for (int attempt = 1; ; attempt++) {
+            try {
+                // Any request makes it open the partition.
+                LogStatus ignored = peers.status(next.peerAddress(), spec, deadline);
+                return;
+            } catch (KeptlogException e) {
+                // It may have tried just before the lock was released.
+                if (e.code() != ErrorCode.NOT_PRIMARY || attempt == OPEN_ATTEMPTS || deadline.passed()) {
+                    throw e;
+                }
+                PartitionRouter.pause(OPEN_RETRY_MILLIS, deadline, e);
+            }
+        }
+    }
+
+    /**
+     * Takes no more partitions, and hands over all that are open or being opened.
+     *
+     * @param lastStart when the last move should start at the latest
+     */
+    public void leave(Deadline lastStart, Deadline deadline) {
+        ownership.stopTaking();
+        while (!ownership.isEmpty() && !deadline.passed()) {
+            List<OwnedPartition> left = ownership.open();
+            left.stream()
+                    .map(partition -> brokers.preferredOwner(partition.name()))
+                    .distinct()
+                    .forEach(this::prepare);
+            handOver(left, partition -> true, lastStart, deadline);
+            LockSupport.parkNanos(this, TimeUnit.MILLISECONDS.toNanos(LEAVE_RETRY_MILLIS));
+        }
+    }
+}

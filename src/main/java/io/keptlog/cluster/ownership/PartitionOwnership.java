@@ -1,0 +1,310 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ownership;
+
+import io.keptlog.cluster.ledgers.LedgerLog;
+import io.keptlog.cluster.ledgers.OffsetLedger;
+import io.keptlog.cluster.ledgers.OwnedLog;
+import io.keptlog.cluster.ledgers.PartitionStorage;
+import io.keptlog.cluster.metadata.ClusterCatalog;
+import io.keptlog.cluster.support.ClusterErrors;
+import io.keptlog.cluster.support.PriorityExecutor;
+import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.message.Slice;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Which partitions this broker owns. To take a partition, a broker first acquires its lock and then opens its log, which
+ * fences the former owner. It does so at the first request, or when {@link OwnershipBalancer} says so. After a crash, the locks end with the session.
+ * Thread-safe. Throws NOT_PRIMARY if another broker owns the partition; nothing was done then.
+ */
+public final class PartitionOwnership {
+    private static final Logger LOG = LoggerFactory.getLogger(PartitionOwnership.class);
+    private static final int OPEN_WAIT_MILLIS = 40_000;
+
+    /** Longer than nearly every move. */
+    public static final int MOVE_MILLIS = 700;
+
+    private final ClusterCatalog catalog;
+    private final Brokers brokers;
+    private final PartitionStorage storage;
+    private final Executor executor;
+    private final Executor moves;
+    private final OwnedPartitions owned = new OwnedPartitions();
+
+    /** Why partitions could not be opened, until an opening succeeds. */
+    private final Map<PartitionSpec, String> damaged = new ConcurrentHashMap<>();
+
+    /** The partitions whose locks this broker may hold, by name. A lock stays when its partition is dropped or cannot be opened. */
+    private final Map<String, PartitionSpec> locked = new ConcurrentHashMap<>();
+
+    private volatile boolean closed;
+    private volatile Deadline moveEnds = Deadline.inMillis(0);
+
+    public PartitionOwnership(ClusterCatalog catalog, Brokers brokers, PartitionStorage storage, Executor executor) {
+        this.catalog = catalog;
+        this.brokers = brokers;
+        this.storage = storage;
+        this.executor = executor;
+        this.moves = new PriorityExecutor(executor);
+    }
+
+    /** Returns the partition, and takes it first if no broker owns it. */
+    OwnedPartition acquire(PartitionSpec spec) {
+        String name = PartitionStorage.name(spec);
+        CompletableFuture<OwnedPartition> opening = owned.get(name);
+        if (opening == null) {
+            opening = open(name, spec);
+        }
+        try {
+            OwnedPartition found = Deadline.inMillis(OPEN_WAIT_MILLIS).get(opening);
+            LedgerLog log = found.writableLog();
+            if (log != null && log.lost()) {
+                drop(found);
+                throw ClusterErrors.notPrimary();
+            }
+            if (owned.get(name) != opening) {
+                throw ClusterErrors.notPrimary();
+            }
+            return found;
+        } catch (ExecutionException e) {
+            if (e.getCause() instanceof KeptlogException refused) {
+                throw refused;
+            }
+            throw new IllegalStateException("partition " + spec.ref() + " could not be opened", e.getCause());
+        } catch (TimeoutException e) {
+            throw ClusterErrors.unavailable("Partition " + spec.ref() + " is still being opened.");
+        }
+    }
+
+    private CompletableFuture<OwnedPartition> open(String name, PartitionSpec spec) {
+        var mine = new CompletableFuture<OwnedPartition>();
+        CompletableFuture<OwnedPartition> other = owned.putIfAbsent(name, mine);
+        if (other != null) {
+            return other;
+        }
+        moves.execute(() -> {
+            try {
+                mine.complete(take(name, spec));
+                damaged.remove(spec);
+            } catch (RuntimeException e) {
+                if (e instanceof KeptlogException refused && refused.code() == ErrorCode.PARTITION_DAMAGED) {
+                    damaged.put(spec, refused.reason());
+                }
+                owned.remove(name, mine);
+                mine.completeExceptionally(e);
+            }
+        });
+        return mine;
+    }
+
+    private OwnedPartition take(String name, PartitionSpec spec) {
+        if (closed || !brokers.leaseHolds()) {
+            throw ClusterErrors.notPrimary("This broker is not accepting partitions right now.");
+        }
+        // A broker that doesn't know the new owner yet may still send requests to this one, which must not take the
+        // partition back.
+        if (!brokers.preferredOwner(name).equals(brokers.self()) && !brokers.holdsLock(name)) {
+            throw ClusterErrors.notPrimary();
+        }
+        // Before the request, whose answer may be lost.
+        boolean isNewHere = locked.put(name, spec) == null;
+        if (!brokers.lock(name)) {
+            locked.remove(name);
+            throw ClusterErrors.notPrimary();
+        }
+        if (isNewHere) {
+            moveBegins();
+        }
+        try {
+            OwnedLog log = storage.openLog(spec, catalog.policy(spec.ref()));
+            return new OwnedPartition(log, () -> openOffsets(spec));
+        } catch (KeptlogException e) {
+            if (e.code() == ErrorCode.PARTITION_NOT_FOUND) {
+                unlock(name, spec);
+            }
+            throw e;
+        }
+    }
+
+    private void unlock(String name, PartitionSpec spec) {
+        brokers.unlock(name);
+        locked.remove(name);
+        damaged.remove(spec);
+    }
+
+    /** Releases the locks of partitions that are not open here and belong to another broker's share, or are deleted. Nobody else could open them otherwise. */
+    void releaseUnusedLocks() {
+        locked.forEach((name, spec) -> {
+            if (!owned.contains(name)
+                    && !(exists(spec) && brokers.preferredOwner(name).equals(brokers.self()))) {
+                owned.whileClosed(name, () -> unlockIfPossible(name, spec), executor);
+            }
+        });
+    }
+
+    private void unlockIfPossible(String name, PartitionSpec spec) {
+        try {
+            unlock(name, spec);
+        } catch (KeptlogException e) {
+            LOG.debug("the lock of partition {} was not released: {}", spec.ref(), e.reason());
+        }
+    }
+
+    /** The partition if it is open here. Neither opens it nor waits. */
+    @Nullable
+    OwnedPartition find(PartitionSpec spec) {
+        return owned.find(PartitionStorage.name(spec));
+    }
+
+    /** All partitions that are open here. */
+    public List<OwnedPartition> open() {
+        return owned.open();
+    }
+
+    /** Whether no other broker owns the partition now. */
+    boolean isFree(PartitionSpec spec) {
+        String ownerId = brokers.lockHolder(PartitionStorage.name(spec));
+        return ownerId == null || ownerId.equals(brokers.self().id());
+    }
+
+    /** Whether the partition is open here, or on its way in or out. */
+    boolean owns(PartitionSpec spec) {
+        return owns(PartitionStorage.name(spec));
+    }
+
+    boolean owns(String name) {
+        return owned.contains(name);
+    }
+
+    /** Whether no partition is open here, or on its way in or out. */
+    boolean isEmpty() {
+        return owned.isEmpty();
+    }
+
+    /** Takes no more partitions. */
+    void stopTaking() {
+        closed = true;
+    }
+
+    boolean isClosed() {
+        return closed;
+    }
+
+    /** Closes a partition that is of no use any more. The lock stays with the session, so that a later request can open it again. */
+    void drop(OwnedPartition lost) {
+        owned.leave(lost, lost::close, executor);
+    }
+
+    /** Hands a partition over: answers everything in flight, then closes it, then releases the lock. */
+    void release(OwnedPartition partition, Deadline deadline) {
+        owned.leave(
+                partition,
+                () -> {
+                    partition.drain(deadline);
+                    partition.close();
+                    unlock(partition.name(), partition.spec());
+                },
+                Runnable::run);
+    }
+
+    void moveBegins() {
+        moveEnds = Deadline.inMillis(MOVE_MILLIS);
+    }
+
+    /** Whether a partition has just begun to come or go. */
+    public boolean isMoving() {
+        return !moveEnds.passed();
+    }
+
+    /** Closes all partitions, because the session has ended and the locks with it. */
+    void dropAll() {
+        owned.leaveAll(executor);
+    }
+
+    /** The partitions that could not be opened, and why. */
+    Map<PartitionSpec, String> damaged() {
+        damaged.keySet().removeIf(spec -> !exists(spec));
+        return Map.copyOf(damaged);
+    }
+
+    /** Whether this incarnation of the partition is in the catalog, as far as this broker knows. */
+    boolean exists(PartitionSpec spec) {
+        PartitionSpec now = catalog.state().findPartition(spec.ref());
+        return now != null && now.incarnation() == spec.incarnation();
+    }
+
+    /** As {@link #acquire}, for answers that another owner could contradict. Pass the answer to {@link #current}. */
+    OwnedPartition acquireForRead(PartitionSpec spec) {
+        OwnedPartition found = acquire(spec);
+        requireLease();
+        return found;
+    }
+
+    /** Opening fences the last writer. Without a lease, that may be a newer owner, who would go on reading its own offsets. */
+    private OffsetLedger openOffsets(PartitionSpec spec) {
+        requireLease();
+        OffsetLedger opened = storage.openOffsets(spec, catalog.policy(spec.ref()));
+        try {
+            return current(opened);
+        } catch (KeptlogException e) {
+            opened.close();
+            throw e;
+        }
+    }
+
+    boolean isCutOff() {
+        return brokers.isCutOff();
+    }
+
+    private void requireLease() {
+        if (!brokers.leaseHolds()) {
+            throw ClusterErrors.notPrimary("This broker may have lost its session with the metadata store.");
+        }
+    }
+
+    /** Checks the lease again after an answer was found: the process may have been frozen for longer than its session lasts. */
+    <T> T current(T answer) {
+        try {
+            requireLease();
+            return answer;
+        } catch (KeptlogException e) {
+            if (answer instanceof Slice slice) {
+                slice.close();
+            }
+            throw e;
+        }
+    }
+
+    /** The same for refusals that no bookie was asked about. */
+    KeptlogException current(KeptlogException refusal) {
+        boolean fromMemory =
+                switch (refusal.code()) {
+                    case SEQUENCE_GAP, PRODUCER_FENCED, OFFSET_MISMATCH, CONSUMER_OFFSET_NOT_FOUND -> true;
+                    default -> false;
+                };
+        return fromMemory && !brokers.leaseHolds() ? ClusterErrors.notPrimary() : refusal;
+    }
+
+    List<LedgerReplication> ledgers(OwnedPartition owned) {
+        LedgerLog log = owned.writableLog();
+        return log != null ? log.ledgers() : storedLedgers(owned.spec());
+    }
+
+    /** The ledgers as the metadata store describes them, whoever owns the partition and whether or not it can be opened. */
+    List<LedgerReplication> storedLedgers(PartitionSpec spec) {
+        return storage.ledgers(spec);
+    }
+}

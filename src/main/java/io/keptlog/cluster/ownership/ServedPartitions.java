@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ownership;
+
+import io.keptlog.cluster.ledgers.OffsetLedger;
+import io.keptlog.cluster.metadata.ClusterCatalog;
+import io.keptlog.cluster.peer.LocalPartitions;
+import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.storage.PartitionLog;
+import java.util.List;
+
+/** The partitions of this broker, as the requests of other brokers reach them. Thread-safe. */
+public final class ServedPartitions implements LocalPartitions {
+    private final ClusterCatalog catalog;
+    private final PartitionOwnership ownership;
+
+    public ServedPartitions(ClusterCatalog catalog, PartitionOwnership ownership) {
+        this.catalog = catalog;
+        this.ownership = ownership;
+    }
+
+    /** Another broker may know a partition that this one has not heard of yet. */
+    private PartitionSpec spec(PartitionRef ref, long incarnation) {
+        PartitionSpec spec = catalog.state().findPartition(ref);
+        if (spec == null || spec.incarnation() != incarnation) {
+            spec = catalog.refresh().findPartition(ref);
+        }
+        if (spec == null || spec.incarnation() != incarnation) {
+            throw new KeptlogException(
+                    ErrorCode.PARTITION_NOT_FOUND, "Partition " + ref + " does not exist.", "partition_id");
+        }
+        return spec;
+    }
+
+    @Override
+    public void catalogChanged() {
+        catalog.refresh();
+    }
+
+    @Override
+    public PartitionLog log(PartitionRef ref, long incarnation) {
+        return ownership.acquire(spec(ref, incarnation)).log();
+    }
+
+    @Override
+    public PartitionLog readableLog(PartitionRef ref, long incarnation) {
+        return ownership.acquireForRead(spec(ref, incarnation)).log();
+    }
+
+    @Override
+    public OffsetLedger offsets(PartitionRef ref, long incarnation) {
+        return ownership.acquireForRead(spec(ref, incarnation)).offsets();
+    }
+
+    @Override
+    public List<LedgerReplication> ledgers(PartitionRef ref, long incarnation) {
+        return ownership.ledgers(ownership.acquireForRead(spec(ref, incarnation)));
+    }
+
+    @Override
+    public <T> T current(T answer) {
+        return ownership.current(answer);
+    }
+
+    @Override
+    public KeptlogException current(KeptlogException refusal) {
+        return ownership.current(refusal);
+    }
+}

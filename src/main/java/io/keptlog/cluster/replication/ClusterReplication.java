@@ -1,0 +1,307 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.replication;
+
+import com.google.common.collect.Lists;
+import io.keptlog.cluster.bookies.BookieMonitor;
+import io.keptlog.cluster.ledgers.LedgerClient;
+import io.keptlog.cluster.ledgers.LedgerLog;
+import io.keptlog.cluster.ledgers.PartitionStorage;
+import io.keptlog.cluster.metadata.ClusterCatalog;
+import io.keptlog.cluster.ownership.Brokers;
+import io.keptlog.cluster.ownership.ClusterLogs;
+import io.keptlog.cluster.ownership.ForwardingLog;
+import io.keptlog.cluster.ownership.OwnedPartition;
+import io.keptlog.cluster.ownership.PartitionOwnership;
+import io.keptlog.domain.ClusterView.BookieView;
+import io.keptlog.domain.ClusterView.BookieView.BookieSignals;
+import io.keptlog.domain.ClusterView.BookieView.JournalSync;
+import io.keptlog.domain.ClusterView.BrokerView;
+import io.keptlog.domain.ClusterView.DecommissionReport;
+import io.keptlog.domain.ClusterView.DecommissionReport.StrandedStream;
+import io.keptlog.domain.ClusterView.PartitionOwner;
+import io.keptlog.domain.ClusterView.PartitionReplication;
+import io.keptlog.domain.ClusterView.PartitionReplication.EntryReplication;
+import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.DepthReport;
+import io.keptlog.domain.DepthReport.EntryPlace;
+import io.keptlog.domain.DepthReport.KeptDepth;
+import io.keptlog.domain.DepthReport.RepairReport;
+import io.keptlog.domain.DepthReport.StreamDepth;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.storage.Replication;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalDouble;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Brokers, bookies, ledgers and copies as administrators see them. Thread-safe. */
+public final class ClusterReplication implements Replication {
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterReplication.class);
+    private static final int LOOKUP_MILLIS = 5_000;
+    private static final int AUDIT_RESULT_MILLIS = 2_000;
+    private static final int FIRST_ANSWER_MILLIS = 1_000;
+    private static final int LOCKS_AT_ONCE = 1_000;
+
+    private final ClusterCatalog catalog;
+    private final ClusterLogs logs;
+    private final Brokers brokers;
+    private final PartitionOwnership ownership;
+    private final LedgerClient client;
+    private final BookieMonitor monitor;
+    private final ReplicaAuditor auditor;
+    private final ReplicaRepair repair;
+    private final Executor executor;
+
+    /**
+     * @param settled see {@link ReplicaRepair}
+     */
+    public ClusterReplication(
+            ClusterCatalog catalog,
+            ClusterLogs logs,
+            Brokers brokers,
+            PartitionOwnership ownership,
+            LedgerClient client,
+            BookieMonitor monitor,
+            ReplicaAuditor auditor,
+            InstantSource clock,
+            Duration settled,
+            Executor executor) {
+        this.catalog = catalog;
+        this.logs = logs;
+        this.brokers = brokers;
+        this.ownership = ownership;
+        this.client = client;
+        this.monitor = monitor;
+        this.auditor = auditor;
+        this.repair = new ReplicaRepair(client, clock, settled, bytes -> {});
+        this.executor = executor;
+    }
+
+    @Override
+    public List<BrokerView> brokers() {
+        return brokers.sharing().stream()
+                .map(b -> new BrokerView(b.name(), b.httpAddress(), b.equals(brokers.self())))
+                .toList();
+    }
+
+    @Override
+    public List<PartitionOwner> owners(List<PartitionSpec> partitions) {
+        var owners = new ArrayList<PartitionOwner>(partitions.size());
+        for (List<PartitionSpec> some : Lists.partition(partitions, LOCKS_AT_ONCE)) {
+            var names = brokers.lockHolders(
+                    some.stream().map(PartitionStorage::name).toList());
+            for (int i = 0; i < some.size(); i++) {
+                owners.add(new PartitionOwner(some.get(i).ref(), names.get(i).orElse(null)));
+            }
+        }
+        return owners;
+    }
+
+    /** A bookie that does not answer delays this by at most a second, and only the first time. */
+    @Override
+    public List<BookieView> bookies() {
+        Set<String> writable = client.bookies().writable(Deadline.inMillis(LOOKUP_MILLIS));
+        Set<String> live = client.bookies().live(Deadline.inMillis(LOOKUP_MILLIS));
+        Map<String, Long> underReplicated = monitor.underReplicated();
+        Map<String, JournalSync> journalSync = journalSync(live);
+        Map<String, Set<Integer>> deciding = decidingBookies();
+        var all = new TreeSet<>(live);
+        all.addAll(monitor.recentlyLive());
+        all.addAll(underReplicated.keySet());
+        return all.stream()
+                .map(bookie -> {
+                    OptionalDouble addMillis = addMillis(bookie);
+                    return new BookieView(
+                            bookie,
+                            writable.contains(bookie),
+                            journalSync.getOrDefault(bookie, JournalSync.UNVERIFIED),
+                            live.contains(bookie)
+                                    ? monitor.signals(bookie)
+                                    : BookieSignals.of(BookieSignals.Status.AWAY),
+                            addMillis.isPresent() ? (Double) addMillis.getAsDouble() : null,
+                            underReplicated.getOrDefault(bookie, 0L),
+                            List.copyOf(deciding.getOrDefault(bookie, Set.of())),
+                            client.bookies().racks().configured(bookie),
+                            monitor.journalSharesDisk(bookie));
+                })
+                .toList();
+    }
+
+    @Override
+    public SortedMap<Integer, Integer> missingBookies() {
+        var byPolicy = new HashMap<QuorumPolicy, Integer>();
+        var missing = new TreeMap<Integer, Integer>();
+        catalog.state()
+                .streams()
+                .forEach((id, stream) -> missing.put(
+                        id, byPolicy.computeIfAbsent(catalog.policy(stream.options()), policy -> client.bookies()
+                                .missing(policy, Deadline.inMillis(LOOKUP_MILLIS)))));
+        return missing;
+    }
+
+    /** Asks only the bookies that were never asked before, all at once. */
+    private Map<String, JournalSync> journalSync(Set<String> bookies) {
+        var answers = new HashMap<String, CompletableFuture<JournalSync>>();
+        for (String bookie : bookies) {
+            answers.put(
+                    bookie,
+                    monitor.knownJournalSync(bookie)
+                            .map(CompletableFuture::completedFuture)
+                            .orElseGet(() -> CompletableFuture.supplyAsync(() -> monitor.journalSync(bookie), executor)
+                                    .completeOnTimeout(
+                                            JournalSync.UNVERIFIED, FIRST_ANSWER_MILLIS, TimeUnit.MILLISECONDS)));
+        }
+        return answers.entrySet().stream()
+                .collect(Collectors.toMap(Map.Entry::getKey, e -> e.getValue().join()));
+    }
+
+    /** Bookie → the streams whose acknowledgements usually wait for it. */
+    private Map<String, Set<Integer>> decidingBookies() {
+        var deciding = new HashMap<String, Set<Integer>>();
+        for (OwnedPartition partition : ownership.open()) {
+            LedgerLog log = partition.writableLog();
+            PartitionRef ref = partition.spec().ref();
+            String bookie = log == null ? null : decidingBookie(log.ensemble(), catalog.policy(ref));
+            if (bookie != null) {
+                deciding.computeIfAbsent(bookie, b -> new TreeSet<>()).add(ref.streamId());
+            }
+        }
+        return deciding;
+    }
+
+    /** The bookie that is the Qa-th to answer in most write sets; null if that is not known. */
+    private @Nullable String decidingBookie(List<String> ensemble, QuorumPolicy policy) {
+        if (ensemble.size() != policy.ensembleSize()) {
+            // The policy has changed, and takes effect with the next ledger.
+            return null;
+        }
+        var votes = new TreeMap<String, Integer>();
+        for (int first = 0; first < ensemble.size(); first++) {
+            List<String> byMillis = policy.writeSet(first).stream()
+                    .map(ensemble::get)
+                    .filter(b -> addMillis(b).isPresent())
+                    .sorted(Comparator.comparingDouble(b -> addMillis(b).orElseThrow()))
+                    .toList();
+            if (byMillis.size() == policy.writeQuorum()) {
+                votes.merge(byMillis.get(policy.ackQuorum() - 1), 1, Integer::sum);
+            }
+        }
+        return votes.entrySet().stream()
+                .max(Map.Entry.comparingByValue())
+                .map(Map.Entry::getKey)
+                .orElse(null);
+    }
+
+    private OptionalDouble addMillis(String bookie) {
+        return client.bookies().latencies().meanMillis(bookie);
+    }
+
+    @Override
+    public void setRack(String bookie, @Nullable String rack) {
+        client.bookies().racks().set(bookie, rack);
+    }
+
+    @Override
+    public QuorumPolicy policy(Map<String, String> streamOptions) {
+        return catalog.policy(streamOptions);
+    }
+
+    @Override
+    public QuorumPolicy defaultPolicy() {
+        return catalog.policy(Map.of());
+    }
+
+    @Override
+    public PartitionReplication of(PartitionRef partition, long firstEntry, int entries) {
+        ForwardingLog log = log(partition);
+        List<LedgerReplication> ledgers = log.ledgers();
+        return new PartitionReplication(
+                catalog.policy(partition), ledgers, entries(ledgers, firstEntry, entries), auditResult(log));
+    }
+
+    private ForwardingLog log(PartitionRef partition) {
+        ForwardingLog log = logs.find(partition);
+        if (log == null) {
+            throw new KeptlogException(
+                    ErrorCode.PARTITION_NOT_FOUND, "Partition " + partition + " does not exist.", "partition_id");
+        }
+        return log;
+    }
+
+    private static List<EntryReplication> entries(List<LedgerReplication> ledgers, long first, int count) {
+        return ledgers.stream()
+                .filter(l -> l.entries() > first)
+                .reduce((older, newer) -> newer)
+                .map(ledger -> LongStream.range(first, Math.min(first + count, ledger.entries()))
+                        .mapToObj(e -> new EntryReplication(ledger.ledgerId(), e, ledger.bookiesOf(e)))
+                        .toList())
+                .orElse(List.of());
+    }
+
+    private @Nullable KeptDepth auditResult(ForwardingLog log) {
+        try {
+            return log.keptDepth(auditor::result, Deadline.inMillis(AUDIT_RESULT_MILLIS));
+        } catch (KeptlogException e) {
+            LOG.debug(
+                    "the owner of partition {} does not answer: {}", log.spec().ref(), e.reason());
+            return null;
+        }
+    }
+
+    @Override
+    public List<StreamDepth> streamDepths() {
+        return auditor.streams();
+    }
+
+    @Override
+    public DepthReport depth(PartitionRef partition, EntryPlace from, int entriesMax) {
+        ForwardingLog log = log(partition);
+        return repair.check(
+                log.ledgers(),
+                log.spec().incarnation(),
+                from,
+                entriesMax,
+                Deadline.inMillis(ReplicaAuditor.DEPTH_MAX_MILLIS));
+    }
+
+    @Override
+    public RepairReport repair(PartitionRef partition, EntryPlace from, int entriesMax) {
+        ForwardingLog log = log(partition);
+        return repair.repair(
+                log::ledgers,
+                log.spec().incarnation(),
+                from,
+                entriesMax,
+                bookie -> true,
+                Deadline.inMillis(ReplicaAuditor.DEPTH_MAX_MILLIS));
+    }
+
+    @Override
+    public DecommissionReport decommission(String bookie) {
+        List<StrandedStream> streams = catalog.state().streams().values().stream()
+                .map(s -> new StrandedStream(s.id(), s.name(), catalog.policy(s.options())))
+                .toList();
+        return new DecommissionCheck(client).check(bookie, streams, Deadline.inMillis(ReplicaAuditor.DEPTH_MAX_MILLIS));
+    }
+}

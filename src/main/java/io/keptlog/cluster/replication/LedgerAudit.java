@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.replication;
+
+import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.DepthReport;
+import io.keptlog.domain.DepthReport.CopyState;
+import io.keptlog.domain.DepthReport.DepthCounts;
+import io.keptlog.domain.DepthReport.DepthRange;
+import io.keptlog.domain.DepthReport.EntryPlace;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.function.LongSupplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The state of the copies of one ledger, as {@link ReplicaAuditor} has found it. Decides when to check them again, because a check reads every copy: a closed ledger without missing
+ * copies only while one of its bookies is away, any other ledger when it has new entries, when bookies come or go, and after a while. One thread.
+ */
+final class LedgerAudit {
+    /** Missing copies are checked again after this time; it doubles with each check ... */
+    static final int DEPTH_AGAIN_MIN_MILLIS = 5_000;
+    /** ... up to this. */
+    static final int DEPTH_AGAIN_MAX_MILLIS = 60_000;
+
+    private final LongSupplier nanoClock;
+
+    /** The entries before this one have all their copies. */
+    private long from;
+
+    private long messagesBefore;
+    private DepthCounts counts = DepthCounts.NONE;
+    private List<DepthRange> missing = List.of();
+    private Set<String> bookies = Set.of();
+    private Set<String> live = Set.of();
+    private Set<String> away = Set.of();
+    private boolean checked;
+    private boolean open = true;
+    /** The number of messages of a closed ledger that had all its copies, or −1. When its bookies are back, only the first entries are checked: they show a bookie that has lost its disk. */
+    private long completeMessages = -1;
+
+    private long nextCheckNanos;
+    private long waitMillis;
+    private @Nullable Scan scan;
+
+    LedgerAudit(LongSupplier nanoClock) {
+        this.nanoClock = nanoClock;
+    }
+
+    /** A check in progress; it may take several turns. */
+    private static final class Scan {
+        long at;
+        long messagesBefore;
+        long firstMissing = -1;
+        DepthCounts rest = DepthCounts.NONE;
+        List<DepthRange> missing = List.of();
+
+        Scan(long at) {
+            this.at = at;
+        }
+
+        void add(DepthReport report) {
+            for (DepthRange range : report.ranges()) {
+                boolean full = range.depth() == DepthRange.Depth.FULL;
+                if (full && firstMissing < 0) {
+                    messagesBefore += range.messages();
+                    continue;
+                }
+                firstMissing = firstMissing < 0 ? range.firstEntry() : firstMissing;
+                rest = rest.plus(DepthCounts.of(range));
+            }
+            missing = DepthRange.worst(
+                    Stream.concat(missing.stream(), report.notFull().stream()).toList());
+            at += report.entries();
+        }
+    }
+
+    DepthCounts counts() {
+        return counts;
+    }
+
+    /** The ranges with missing copies. */
+    List<DepthRange> missing() {
+        return missing;
+    }
+
+    /** Call this before {@link #due}. */
+    void liveBookies(Set<String> nowLive) {
+        live = nowLive;
+        Set<String> nowAway = away();
+        if (nowAway.equals(away)) {
+            return;
+        }
+        if (!away.containsAll(nowAway)) {
+            from = 0;
+            messagesBefore = 0;
+        }
+        scan = null;
+        away = nowAway;
+        nextCheckNanos = nanoClock.getAsLong();
+        waitMillis = 0;
+    }
+
+    private Set<String> away() {
+        var found = new HashSet<>(bookies);
+        found.removeAll(live);
+        return found;
+    }
+
+    /** Whether to check the ledger now. */
+    boolean due(long entries, boolean isOpen) {
+        if (!checked || scan != null) {
+            return true;
+        }
+        boolean waited = nanoClock.getAsLong() - nextCheckNanos >= 0;
+        if (!missing.isEmpty()) {
+            return waited || (open && !isOpen);
+        }
+        return ((entries > from || !away.isEmpty()) && waited) || (open && !isOpen);
+    }
+
+    /**
+     * Continues the check.
+     *
+     * @param check checks some entries, beginning at a place, and may restore missing copies
+     * @return whether the check is complete; otherwise, the next call continues it
+     */
+    boolean check(LedgerReplication ledger, Function<EntryPlace, DepthReport> check, Deadline turn) {
+        Scan now = scan == null ? new Scan(from) : scan;
+        scan = now;
+        while (now.at < ledger.entries()) {
+            DepthReport report = check.apply(new EntryPlace(ledger.ledgerId(), now.at));
+            if (report.entries() == 0) {
+                // The other entries are too young.
+                break;
+            }
+            now.add(report);
+            if (completeMessages >= 0 && away.isEmpty() && now.firstMissing < 0) {
+                now.messagesBefore = completeMessages - messagesBefore;
+                now.at = ledger.entries();
+            }
+            if (turn.passed() && now.at < ledger.entries()) {
+                if (!checked) {
+                    counts = DepthCounts.full(messagesBefore + now.messagesBefore)
+                            .plus(now.rest);
+                }
+                return false;
+            }
+        }
+        finish(ledger, now);
+        return true;
+    }
+
+    private void finish(LedgerReplication ledger, Scan done) {
+        scan = null;
+        checked = true;
+        open = ledger.open();
+        bookies = new HashSet<>();
+        ledger.ensembles().values().forEach(bookies::addAll);
+        away = away();
+        messagesBefore += done.messagesBefore;
+        from = done.firstMissing < 0 ? done.at : done.firstMissing;
+        counts = DepthCounts.full(messagesBefore).plus(done.rest);
+        missing = List.copyOf(done.missing);
+        if (missing.isEmpty()) {
+            if (!ledger.open()) {
+                completeMessages = counts.messages();
+            }
+            waitMillis = 0;
+            // Each check of an open ledger also reads entries that are too young to count, so it must not run every
+            // second.
+            checkAgainIn(ledger.open() ? DEPTH_AGAIN_MIN_MILLIS : DEPTH_AGAIN_MAX_MILLIS);
+            return;
+        }
+        if (missing.stream().anyMatch(r -> r.lacking().values().stream().anyMatch(s -> s != CopyState.UNREACHABLE))) {
+            completeMessages = -1;
+        }
+        waitMillis = Math.clamp(waitMillis * 2, DEPTH_AGAIN_MIN_MILLIS, DEPTH_AGAIN_MAX_MILLIS);
+        checkAgainIn(waitMillis);
+    }
+
+    private void checkAgainIn(long millis) {
+        nextCheckNanos = nanoClock.getAsLong() + TimeUnit.MILLISECONDS.toNanos(millis);
+    }
+}

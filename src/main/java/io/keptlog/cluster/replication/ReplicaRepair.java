@@ -1,0 +1,561 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.replication;
+
+import io.keptlog.cluster.ledgers.LedgerClient;
+import io.keptlog.cluster.ledgers.StoredFrame;
+import io.keptlog.cluster.ledgers.StoredFrame.Place;
+import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.DepthReport;
+import io.keptlog.domain.DepthReport.CopyState;
+import io.keptlog.domain.DepthReport.DepthRange;
+import io.keptlog.domain.DepthReport.EntryPlace;
+import io.keptlog.domain.DepthReport.RepairReport;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.storage.frame.FrameHeader;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.util.ReferenceCounted;
+import java.security.GeneralSecurityException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.LongConsumer;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import org.apache.bookkeeper.client.BKException;
+import org.apache.bookkeeper.client.ClientContext;
+import org.apache.bookkeeper.client.api.WriteFlag;
+import org.apache.bookkeeper.net.BookieId;
+import org.apache.bookkeeper.proto.BookieProtocol;
+import org.apache.bookkeeper.proto.DataFormats.LedgerMetadataFormat.DigestType;
+import org.apache.bookkeeper.proto.checksum.DigestManager;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds missing copies of a partition's entries and restores them. A check reads each entry from each bookie that should have it: confirmed entries only and, in an
+ * open ledger, only those that every bookie has had the time to store. A repair only adds copies, so a crash or failure loses nothing. Thread-safe.
+ */
+final class ReplicaRepair {
+    private static final int ENTRIES_AT_ONCE_MAX = 32;
+    private static final int BYTES_AT_ONCE = 2 << 20;
+    private static final int FAILURES_MAX = 20;
+    /** A smaller copy counts as this much, because its request costs as much. */
+    private static final int COPY_MIN_BYTES = 1 << 10;
+
+    private final LedgerClient client;
+    private final BookieCopies copies;
+    private final InstantSource clock;
+    private final Duration settled;
+    private final LongConsumer bytesRead;
+
+    /**
+     * @param settled younger entries of an open ledger may still be on their way to a bookie
+     * @param bytesRead is told how much was read, every few entries, and may delay the check
+     */
+    ReplicaRepair(LedgerClient client, InstantSource clock, Duration settled, LongConsumer bytesRead) {
+        this.client = client;
+        this.copies = new BookieCopies(client);
+        this.clock = clock;
+        this.settled = settled;
+        this.bytesRead = bytesRead;
+    }
+
+    /** From now on, asks only these bookies. One that has come back is asked at once, even if it did not answer before it left. */
+    void askOnly(Set<String> registered) {
+        copies.registered = registered;
+        copies.silent.keySet().retainAll(registered);
+    }
+
+    /**
+     * One copy of an entry.
+     *
+     * @param header of the frame in it; null unless the copy is present
+     */
+    private record CheckedCopy(CopyState state, @Nullable FrameHeader header) {}
+
+    /**
+     * The copies of one entry.
+     *
+     * @param states by bookie, in the order of the write set
+     * @param header of the frame in it; null if there is no good copy
+     */
+    private record EntryCopies(
+            LedgerReplication ledger, long entryId, Map<String, CopyState> states, @Nullable FrameHeader header) {
+        int count(CopyState state) {
+            return Collections.frequency(states.values(), state);
+        }
+
+        List<String> bookies(CopyState... wanted) {
+            return states.keySet().stream()
+                    .filter(b -> List.of(wanted).contains(states.get(b)))
+                    .toList();
+        }
+
+        private boolean sameStateAs(EntryCopies other) {
+            return ledger.ledgerId() == other.ledger.ledgerId()
+                    && List.of(CopyState.values()).stream().allMatch(s -> count(s) == other.count(s));
+        }
+    }
+
+    /**
+     * @param ledgers of the partition, oldest first. Missing ones are left out. One before {@code from} is read only if it helps to find out which
+     *     messages are lost
+     * @param entriesMax the check ends after so many entries, or at the deadline, but not before the first entry
+     */
+    DepthReport check(
+            List<LedgerReplication> ledgers, long incarnation, EntryPlace from, int entriesMax, Deadline deadline) {
+        long settledMicros =
+                ChronoUnit.MICROS.between(Instant.EPOCH, clock.instant().minus(settled));
+        var found = new ArrayList<EntryCopies>();
+        int step = 1;
+        for (LedgerReplication ledger : ledgers) {
+            if (ledger.policy() == null || ledger.ledgerId() < from.ledgerId()) {
+                continue;
+            }
+            long entry = ledger.ledgerId() == from.ledgerId() ? from.entryId() : 0;
+            while (entry < ledger.entries()) {
+                if (!found.isEmpty() && (found.size() >= entriesMax || deadline.passed())) {
+                    return report(ledgers, incarnation, found, new EntryPlace(ledger.ledgerId(), entry));
+                }
+                long end = Math.min(ledger.entries(), entry + Math.min(step, entriesMax - found.size()));
+                for (EntryCopies one : read(ledger, entry, end, incarnation)) {
+                    FrameHeader header = one.header();
+                    if (header != null) {
+                        if (ledger.open() && header.appendTimeMicros() > settledMicros) {
+                            return report(ledgers, incarnation, found, null);
+                        }
+                        step = Math.clamp(BYTES_AT_ONCE / header.frameLength(), 1, ENTRIES_AT_ONCE_MAX);
+                        if (ledger.open()) {
+                            step = Math.clamp(settledEntries(header, ledger.entries() - end, settledMicros), 1, step);
+                        }
+                    }
+                    found.add(one);
+                }
+                entry = end;
+            }
+        }
+        return report(ledgers, incarnation, found, null);
+    }
+
+    /** Estimates how many of the remaining entries are old enough, because the others would be read in vain. */
+    private long settledEntries(FrameHeader previous, long remaining, long settledMicros) {
+        double oldMicros = (double) settledMicros - previous.appendTimeMicros();
+        return (long) (remaining * oldMicros / (oldMicros + TimeUnit.MICROSECONDS.convert(settled)));
+    }
+
+    /** Reads every copy of one entry. */
+    private EntryCopies check(LedgerReplication ledger, long entryId, long incarnation) {
+        return read(ledger, entryId, entryId + 1, incarnation).getFirst();
+    }
+
+    private List<EntryCopies> read(LedgerReplication ledger, long first, long end, long incarnation) {
+        var asked = new ArrayList<Map<String, CompletableFuture<CheckedCopy>>>();
+        for (long entry = first; entry < end; entry++) {
+            var byBookie = new LinkedHashMap<String, CompletableFuture<CheckedCopy>>();
+            for (String bookie : ledger.bookiesOf(entry)) {
+                byBookie.put(bookie, copies.check(bookie, new Place(ledger.ledgerId(), entry), incarnation));
+            }
+            asked.add(byBookie);
+        }
+        // Longer than the client's own time-out.
+        var deadline = Deadline.in(settled.plusSeconds(10));
+        var found = new ArrayList<EntryCopies>();
+        long bytes = 0;
+        for (Map<String, CompletableFuture<CheckedCopy>> byBookie : asked) {
+            var states = new LinkedHashMap<String, CopyState>();
+            FrameHeader header = null;
+            for (Map.Entry<String, CompletableFuture<CheckedCopy>> one : byBookie.entrySet()) {
+                CheckedCopy copy = answer(one.getValue(), deadline);
+                states.put(one.getKey(), copy.state());
+                if (copy.header() != null) {
+                    header = copy.header();
+                    bytes += Math.max(header.frameLength(), COPY_MIN_BYTES);
+                }
+            }
+            found.add(new EntryCopies(ledger, first + found.size(), states, header));
+        }
+        bytesRead.accept(bytes);
+        return found;
+    }
+
+    private static CheckedCopy answer(CompletableFuture<CheckedCopy> copy, Deadline deadline) {
+        try {
+            return deadline.get(copy);
+        } catch (TimeoutException | ExecutionException e) {
+            return new CheckedCopy(CopyState.UNREACHABLE, null);
+        }
+    }
+
+    private DepthReport report(
+            List<LedgerReplication> ledgers, long incarnation, List<EntryCopies> found, @Nullable EntryPlace next) {
+        if (found.isEmpty()) {
+            return new DepthReport(0, List.of(), next);
+        }
+        // Only a good copy says which messages an entry has. For the others, the neighbours say it.
+        FrameHeader before =
+                found.getFirst().header() == null ? neighbour(ledgers, incarnation, found.getFirst(), -1) : null;
+        FrameHeader after =
+                found.getLast().header() == null ? neighbour(ledgers, incarnation, found.getLast(), 1) : null;
+        return new DepthReport(found.size(), ranges(found, before, after), next);
+    }
+
+    /**
+     * @param step −1 for the entry before, 1 for the next one
+     */
+    private @Nullable FrameHeader neighbour(
+            List<LedgerReplication> ledgers, long incarnation, EntryCopies entry, int step) {
+        LedgerReplication ledger = entry.ledger();
+        long beside = entry.entryId() + step;
+        if (beside < 0 || beside >= ledger.entries()) {
+            int at = ledgers.indexOf(ledger) + step;
+            if (at < 0 || at >= ledgers.size()) {
+                return null;
+            }
+            ledger = ledgers.get(at);
+            beside = step < 0 ? ledger.entries() - 1 : 0;
+        }
+        return ledger.policy() == null || ledger.entries() == 0
+                ? null
+                : check(ledger, beside, incarnation).header();
+    }
+
+    /** Joins neighbouring entries whose copies are in the same state. */
+    private static List<DepthRange> ranges(
+            List<EntryCopies> entries, @Nullable FrameHeader before, @Nullable FrameHeader after) {
+        long[] ends = ends(entries, after);
+        long offset = before != null
+                ? before.endOffset()
+                : entries.stream()
+                        .map(EntryCopies::header)
+                        .filter(Objects::nonNull)
+                        .mapToLong(FrameHeader::baseOffset)
+                        .findFirst()
+                        .orElse(0);
+        var ranges = new ArrayList<DepthRange>();
+        int first = 0;
+        while (first < entries.size()) {
+            int last = first;
+            while (last + 1 < entries.size() && entries.get(last + 1).sameStateAs(entries.get(first))) {
+                last++;
+            }
+            FrameHeader header = entries.get(first).header();
+            // An entry that was added twice begins before the end of the one before it.
+            long from = header == null ? offset : Math.max(offset, header.baseOffset());
+            for (int i = first; i <= last; i++) {
+                offset = Math.max(Math.max(offset, from), ends[i]);
+            }
+            ranges.add(range(entries.subList(first, last + 1), from, offset));
+            first = last + 1;
+        }
+        return List.copyOf(ranges);
+    }
+
+    /** Where the messages of each entry end, or −1 if nothing tells it. */
+    private static long[] ends(List<EntryCopies> entries, @Nullable FrameHeader after) {
+        var ends = new long[entries.size()];
+        long nextBase = after == null ? -1 : after.baseOffset();
+        for (int i = entries.size() - 1; i >= 0; i--) {
+            FrameHeader header = entries.get(i).header();
+            ends[i] = header == null ? nextBase : header.endOffset();
+            nextBase = header == null ? nextBase : header.baseOffset();
+        }
+        return ends;
+    }
+
+    private static DepthRange range(Collection<EntryCopies> entries, long fromOffset, long toOffset) {
+        EntryCopies first = entries.iterator().next();
+        var lacking = new TreeMap<String, CopyState>();
+        for (EntryCopies entry : entries) {
+            entry.states().forEach((bookie, state) -> {
+                if (state != CopyState.PRESENT) {
+                    lacking.merge(bookie, state, (a, b) -> a.compareTo(b) > 0 ? a : b);
+                }
+            });
+        }
+        return new DepthRange(
+                fromOffset,
+                toOffset,
+                first.ledger().ledgerId(),
+                first.entryId(),
+                first.entryId() + entries.size() - 1,
+                Objects.requireNonNull(first.ledger().policy()),
+                first.ledger().open(),
+                first.count(CopyState.PRESENT),
+                first.count(CopyState.ABSENT),
+                first.count(CopyState.UNREACHABLE),
+                first.count(CopyState.CORRUPT),
+                Collections.unmodifiableMap(lacking));
+    }
+
+    /** The outcome of one repair so far. */
+    private static final class Progress {
+        final Set<String> failures = new LinkedHashSet<>();
+        long written;
+        int replicated;
+
+        void failed(String what) {
+            if (failures.size() < FAILURES_MAX) {
+                failures.add(what);
+            }
+        }
+    }
+
+    /**
+     * @param ledgers of the partition; asked again afterwards, because a repair may replace bookies
+     * @param gone says which of the bookies that are not registered will not come back
+     */
+    RepairReport repair(
+            Supplier<List<LedgerReplication>> ledgers,
+            long incarnation,
+            EntryPlace from,
+            int entriesMax,
+            Predicate<String> gone,
+            Deadline deadline) {
+        var progress = new Progress();
+        List<LedgerReplication> found = ledgers.get();
+        DepthReport before = check(found, incarnation, from, entriesMax, deadline);
+        if (before.notFull().isEmpty()) {
+            return new RepairReport(0, 0, List.of(), before);
+        }
+        Set<String> live = client.bookies().live(deadline);
+        for (DepthRange range : before.notFull()) {
+            if (range.open()) {
+                progress.failed("Ledger " + range.ledgerId()
+                        + " is still in use; its copies can be restored after it is closed.");
+                continue;
+            }
+            if (range.absent() > 0 || range.corrupt() > 0) {
+                LedgerReplication ledger = found.stream()
+                        .filter(l -> l.ledgerId() == range.ledgerId())
+                        .findFirst()
+                        .orElseThrow();
+                for (long e = range.firstEntry(); e <= range.lastEntry() && !deadline.passed(); e++) {
+                    writeMissing(check(ledger, e, incarnation), progress, deadline);
+                }
+            }
+            range.lacking().forEach((bookie, state) -> {
+                if (state == CopyState.UNREACHABLE && !live.contains(bookie) && gone.test(bookie)) {
+                    replicate(range.ledgerId(), bookie, progress, deadline);
+                }
+            });
+        }
+        DepthReport after = check(ledgers.get(), incarnation, from, entriesMax, deadline);
+        return new RepairReport(progress.written, progress.replicated, List.copyOf(progress.failures), after);
+    }
+
+    private void writeMissing(EntryCopies entry, Progress progress, Deadline deadline) {
+        var place = new Place(entry.ledger().ledgerId(), entry.entryId());
+        List<String> good = entry.bookies(CopyState.PRESENT);
+        if (good.isEmpty()) {
+            progress.failed(
+                    "No bookie has a good copy of entry " + place.entryId() + " of ledger " + place.ledgerId() + ".");
+            return;
+        }
+        for (String bookie : entry.bookies(CopyState.ABSENT, CopyState.CORRUPT)) {
+            try {
+                deadline.get(copies.write(bookie, place, deadline.get(copies.read(good.getFirst(), place))));
+                progress.written++;
+            } catch (ExecutionException | TimeoutException e) {
+                progress.failed("Entry " + place.entryId() + " of ledger " + place.ledgerId()
+                        + " could not be written to bookie " + bookie + ": " + reason(e) + ".");
+            }
+        }
+    }
+
+    private void replicate(long ledgerId, String bookie, Progress progress, Deadline deadline) {
+        try {
+            deadline.get(client.replicate(ledgerId, bookie));
+            progress.replicated++;
+        } catch (ExecutionException | TimeoutException e) {
+            progress.failed("The entries of ledger " + ledgerId + " on lost bookie " + bookie
+                    + " could not be replicated to another bookie: " + reason(e) + ".");
+        }
+    }
+
+    private static String reason(Exception e) {
+        return e.getCause() == null
+                ? "no answer in time, it may still succeed"
+                : String.valueOf(e.getCause().getMessage());
+    }
+
+    /**
+     * Reads and writes the copy of an entry on one bookie, which BookKeeper's client does not offer: it reads whichever copy answers. Reads fence nobody. Thread-safe;
+     * the client's own time-outs end every request.
+     */
+    private static final class BookieCopies {
+        // An entry on the wire begins with the ledger, the entry, the last confirmed entry and the ledger's length up
+        // to
+        // here, with 8 bytes each.
+        private static final int LAST_CONFIRMED_AT = 16;
+        private static final int LENGTH_AT = 24;
+
+        private final ClientContext context;
+        private final byte[] key;
+        private final Map<String, Silence> silent = new ConcurrentHashMap<>();
+        /** Null if any bookie may be asked. */
+        private volatile @Nullable Set<String> registered;
+
+        /** A bookie that does not answer is asked again only now and then, by one request. Otherwise, each entry would cost a time-out and a line in the log. */
+        private record Silence(long untilNanos, long nanos) {
+            static Silence of(long millis) {
+                long nanos = TimeUnit.MILLISECONDS.toNanos(millis);
+                return new Silence(System.nanoTime() + nanos, nanos);
+            }
+        }
+
+        private boolean mayAsk(String bookie) {
+            Set<String> there = registered;
+            if (there != null && !there.contains(bookie)) {
+                return false;
+            }
+            Silence silence = silent.get(bookie);
+            if (silence == null) {
+                return true;
+            }
+            long next =
+                    Math.min(LedgerAudit.DEPTH_AGAIN_MAX_MILLIS, 2 * TimeUnit.NANOSECONDS.toMillis(silence.nanos()));
+            return System.nanoTime() - silence.untilNanos() >= 0 && silent.replace(bookie, silence, Silence.of(next));
+        }
+
+        BookieCopies(LedgerClient client) {
+            this.context = client.context();
+            try {
+                this.key = DigestManager.generateMasterKey(LedgerClient.NO_PASSWORD);
+            } catch (GeneralSecurityException e) {
+                throw new IllegalStateException(e);
+            }
+        }
+
+        /** A good copy, with what BookKeeper stores beside the data. */
+        record Entry(byte[] bytes, long lastConfirmed, long ledgerLength) {}
+
+        /** Never fails. */
+        CompletableFuture<CheckedCopy> check(String bookie, Place place, long incarnation) {
+            if (!mayAsk(bookie)) {
+                return CompletableFuture.completedFuture(new CheckedCopy(CopyState.UNREACHABLE, null));
+            }
+            return read(bookie, place).handle((entry, e) -> {
+                if (e == null) {
+                    silent.remove(bookie);
+                    try {
+                        FrameHeader header = StoredFrame.parse(entry.bytes(), place, incarnation)
+                                .header();
+                        return new CheckedCopy(CopyState.PRESENT, header);
+                    } catch (KeptlogException damaged) {
+                        return new CheckedCopy(CopyState.CORRUPT, null);
+                    }
+                }
+                CopyState state =
+                        switch (e) {
+                            case BKException.BKNoSuchEntryException absent -> CopyState.ABSENT;
+                            case BKException.BKNoSuchLedgerExistsException absent -> CopyState.ABSENT;
+                            case BKException.BKDigestMatchException corrupt -> CopyState.CORRUPT;
+                            default -> CopyState.UNREACHABLE;
+                        };
+                if (state == CopyState.UNREACHABLE) {
+                    silent.putIfAbsent(bookie, Silence.of(LedgerAudit.DEPTH_AGAIN_MIN_MILLIS));
+                } else {
+                    silent.remove(bookie);
+                }
+                return new CheckedCopy(state, null);
+            });
+        }
+
+        /** Fails with a BKException if the bookie does not return a good copy. */
+        CompletableFuture<Entry> read(String bookie, Place place) {
+            var read = new CompletableFuture<Entry>();
+            context.getBookieClient()
+                    .readEntry(
+                            BookieId.parse(bookie),
+                            place.ledgerId(),
+                            place.entryId(),
+                            (code, ledger, entry, buffer, ignored) -> {
+                                if (code != BKException.Code.OK || buffer == null) {
+                                    read.completeExceptionally(BKException.create(code));
+                                    return;
+                                }
+                                try {
+                                    read.complete(entry(place, buffer));
+                                } catch (BKException.BKDigestMatchException e) {
+                                    read.completeExceptionally(e);
+                                }
+                            },
+                            null,
+                            BookieProtocol.FLAG_NONE);
+            return read;
+        }
+
+        private Entry entry(Place place, ByteBuf buffer) throws BKException.BKDigestMatchException {
+            int at = buffer.readerIndex();
+            if (buffer.readableBytes() < DigestManager.METADATA_LENGTH) {
+                throw new BKException.BKDigestMatchException();
+            }
+            long lastConfirmed = buffer.getLong(at + LAST_CONFIRMED_AT);
+            long length = buffer.getLong(at + LENGTH_AT);
+            ByteBuf data = digest(place.ledgerId()).verifyDigestAndReturnData(place.entryId(), buffer);
+            var bytes = new byte[data.readableBytes()];
+            data.readBytes(bytes);
+            return new Entry(bytes, lastConfirmed, length);
+        }
+
+        private DigestManager digest(long ledgerId) {
+            try {
+                return DigestManager.instantiate(
+                        ledgerId, LedgerClient.NO_PASSWORD, DigestType.CRC32C, context.getByteBufAllocator(), true);
+            } catch (GeneralSecurityException e) {
+                throw new IllegalStateException(e);
+            }
+        }
+
+        /**
+         * Stores a copy of an entry. Only for closed ledgers: this is a recovery add, which a bookie also accepts for a fenced ledger.
+         *
+         * @return completes when the copy is durable; fails with a BKException
+         */
+        CompletableFuture<Void> write(String bookie, Place place, Entry entry) {
+            var written = new CompletableFuture<Void>();
+            ReferenceCounted packaged = digest(place.ledgerId())
+                    .computeDigestAndPackageForSending(
+                            place.entryId(),
+                            entry.lastConfirmed(),
+                            entry.ledgerLength(),
+                            Unpooled.wrappedBuffer(entry.bytes()),
+                            key,
+                            BookieProtocol.FLAG_RECOVERY_ADD);
+            try {
+                context.getBookieClient()
+                        .addEntry(
+                                BookieId.parse(bookie),
+                                place.ledgerId(),
+                                key,
+                                place.entryId(),
+                                packaged,
+                                (code, ledger, number, address, ignored) -> LedgerClient.answer(written, code, null),
+                                null,
+                                BookieProtocol.FLAG_RECOVERY_ADD,
+                                false,
+                                WriteFlag.NONE);
+            } finally {
+                packaged.release();
+            }
+            return written;
+        }
+    }
+}

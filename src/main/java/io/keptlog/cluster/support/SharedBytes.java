@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.support;
+
+import io.keptlog.domain.Deadline;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Limits the memory that all partitions of a broker use for one purpose. So that a slow partition does not stop the others, a partition gets at most half of
+ * what the others leave free, and a quarter is reserved for partitions that have nothing. Thread-safe.
+ */
+public final class SharedBytes {
+    private static final int RESERVED_PART = 4;
+
+    private final long maxBytes;
+    private long bytes;
+
+    public SharedBytes(long maxBytes) {
+        if (maxBytes < 1) {
+            throw new IllegalArgumentException("the limit must be at least 1 byte, but is " + maxBytes);
+        }
+        this.maxBytes = maxBytes;
+    }
+
+    /** The bytes of one partition. */
+    public final class Share {
+        private long own;
+        private boolean refused;
+
+        /** Whether bytes were refused since the last call, or half of the memory of all partitions is in use. */
+        public boolean wasShort() {
+            synchronized (SharedBytes.this) {
+                boolean wasShort = refused || bytes > maxBytes / 2;
+                refused = false;
+                return wasShort;
+            }
+        }
+
+        /** Returns whether there was room. If nobody has anything, there is room for any size. */
+        public boolean tryTake(long more) {
+            synchronized (SharedBytes.this) {
+                if (!isAllowed(own, bytes, more)) {
+                    refused = true;
+                    return false;
+                }
+                own += more;
+                bytes += more;
+                return true;
+            }
+        }
+
+        /** As {@link #tryTake}, but leaves half of the memory free. For partitions that may not give it back soon, however many they are. */
+        public boolean tryTakeSpare(long more) {
+            synchronized (SharedBytes.this) {
+                boolean spare = bytes + more <= maxBytes / 2;
+                refused |= !spare;
+                return spare && tryTake(more);
+            }
+        }
+
+        /** As {@link #tryTake}, but waits for room. Must not be called by a thread that holds bytes of the same purpose. */
+        public boolean take(long more, Deadline deadline) {
+            synchronized (SharedBytes.this) {
+                while (!tryTake(more)) {
+                    if (deadline.passed()) {
+                        return false;
+                    }
+                    try {
+                        TimeUnit.NANOSECONDS.timedWait(SharedBytes.this, Math.max(1, deadline.remainingNanos()));
+                    } catch (InterruptedException e) {
+                        Thread.currentThread().interrupt();
+                        return false;
+                    }
+                }
+                return true;
+            }
+        }
+
+        public void giveBack(long some) {
+            synchronized (SharedBytes.this) {
+                own -= some;
+                bytes -= some;
+                SharedBytes.this.notifyAll();
+            }
+        }
+
+        public long bytes() {
+            synchronized (SharedBytes.this) {
+                return own;
+            }
+        }
+    }
+
+    private boolean isAllowed(long mine, long all, long more) {
+        if (mine == 0) {
+            return all == 0 || all + more <= maxBytes;
+        }
+        long leftByOthers = maxBytes - maxBytes / RESERVED_PART - (all - mine);
+        return mine + more <= leftByOthers / 2;
+    }
+
+    public Share share() {
+        return new Share();
+    }
+
+    public synchronized long bytes() {
+        return bytes;
+    }
+
+    public long maxBytes() {
+        return maxBytes;
+    }
+}
