@@ -17,6 +17,8 @@ import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.lang.ConditionEvents;
 import com.tngtech.archunit.lang.SimpleConditionEvent;
 import com.tngtech.archunit.lang.syntax.elements.GivenClassesConjunction;
+import com.tngtech.archunit.library.dependencies.SliceAssignment;
+import com.tngtech.archunit.library.dependencies.SliceIdentifier;
 import io.keptlog.storage.file.FileLayer.StoreFile;
 import java.util.List;
 import java.util.stream.Stream;
@@ -210,11 +212,11 @@ class ArchitectureTest {
                         "io.keptlog.storage.journal.JournalFile",
                         "io.keptlog.storage.log.LogSegment",
                         // These write files that nobody else has open yet.
-                        "io.keptlog.storage.log.SegmentPreallocator",
-                        "io.keptlog.storage.log.PartitionDirectories",
-                        "io.keptlog.storage.log.Checkpoint",
-                        "io.keptlog.storage.log.Quarantine",
-                        "io.keptlog.storage.log.TailTruncation")));
+                        "io.keptlog.storage.log.SegmentSpace",
+                        "io.keptlog.storage.log.format.PartitionDirectories",
+                        "io.keptlog.storage.log.format.CheckpointFile",
+                        "io.keptlog.storage.log.recovery.Quarantine",
+                        "io.keptlog.storage.log.recovery.TailTruncation")));
     }
 
     @Test
@@ -247,6 +249,30 @@ class ArchitectureTest {
                 events.add(new SimpleConditionEvent(item, named, name + " is not one of the classes that may"));
             }
         };
+    }
+
+    @Test
+    void theRoomsOfStorageHaveNoCycles() {
+        holds(slices().matching("io.keptlog.(storage).(**)").should().beFreeOfCycles());
+    }
+
+    /** A helper of a log receives the parts that it needs, never its owner. */
+    @Test
+    void theClassesOfTheLogHaveNoCycles() {
+        var topLevelClasses = new SliceAssignment() {
+            @Override
+            public SliceIdentifier getIdentifierOf(JavaClass type) {
+                return type.getPackageName().startsWith("io.keptlog.storage.log")
+                        ? SliceIdentifier.of(type.getName().replaceFirst("\\$.*", ""))
+                        : SliceIdentifier.ignore();
+            }
+
+            @Override
+            public String getDescription() {
+                return "top-level classes of storage.log";
+            }
+        };
+        holds(slices().assignedFrom(topLevelClasses).should().beFreeOfCycles());
     }
 
     @Test

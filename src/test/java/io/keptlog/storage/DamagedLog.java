@@ -4,7 +4,7 @@ package io.keptlog.storage;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.StoreFile;
-import io.keptlog.storage.log.PartitionPaths;
+import io.keptlog.storage.log.format.PartitionPaths;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;

@@ -3,7 +3,6 @@ package io.keptlog.storage.file;
 
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.file.FileLayer.StoreFile;
-import io.keptlog.storage.file.Libc.Errno;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.lang.foreign.Arena;

@@ -2,7 +2,6 @@
 package io.keptlog.storage.file;
 
 import io.keptlog.storage.file.FileLayer.StoreFile;
-import io.keptlog.storage.file.Libc.Errno;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;

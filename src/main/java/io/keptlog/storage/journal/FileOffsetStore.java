@@ -6,40 +6,27 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Fault;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
-import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.RecoveryReport.Action;
-import io.keptlog.storage.ConsumerNameWords;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.OffsetStore.ConsumerOffset;
 import io.keptlog.storage.RecoveryReports;
 import io.keptlog.storage.SyncTarget;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
-import io.keptlog.storage.journal.FileOffsetStore.OffsetRecord.Incarnation;
-import io.keptlog.storage.journal.FileOffsetStore.OffsetRecord.Type;
 import io.keptlog.storage.journal.Journal.JournalEnvironment;
 import io.keptlog.storage.journal.Journal.JournalSettings;
 import io.keptlog.storage.journal.JournalFile.Frame;
 import io.keptlog.storage.journal.JournalRecovery.LoadedJournal;
 import io.keptlog.storage.journal.JournalRecovery.LoadedJournal.Condition;
+import io.keptlog.storage.journal.OffsetRecord.Incarnation;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.OptionalLong;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
-import java.util.stream.Gatherers;
-import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -50,12 +37,6 @@ import org.slf4j.LoggerFactory;
  * because each record is complete in itself; a recovery report says so.
  */
 public final class FileOffsetStore implements OffsetStore {
-    /** Stored offsets of the whole server; fewer if they would take more than an eighth of the heap. */
-    private static final int CONSUMER_OFFSETS_MAX = 2_000_000;
-    /** Approximate heap that one stored offset takes. */
-    private static final int CONSUMER_OFFSET_BYTES = 100;
-    /** For each character of the consumer's name, which is also stored in each snapshot. */
-    private static final int CONSUMER_NAME_CHAR_BYTES = 5;
 
     private static final int NAMED_CONSUMERS_MAX = 3;
     private static final Logger LOG = LoggerFactory.getLogger(FileOffsetStore.class);
@@ -293,244 +274,5 @@ public final class FileOffsetStore implements OffsetStore {
     @Override
     public void close() {
         journal.close();
-    }
-
-    /** The stored offsets in memory. Reads take no lock; changes are made under the journal's lock, or before the journal starts. */
-    static final class OffsetTable {
-        private final Map<Incarnation, Map<ConsumerKey, ConsumerOffset>> stored = new ConcurrentHashMap<>();
-        /** Offsets lowered by a recovery, with their values before it. */
-        private final Map<Incarnation, Map<ConsumerKey, Long>> takenBack = new ConcurrentHashMap<>();
-
-        private final AtomicLong usedBytes = new AtomicLong();
-        private final long maxBytes;
-
-        /**
-         * @param heapBytes maximum size of the heap; offsets may use an eighth of it
-         */
-        OffsetTable(long heapBytes) {
-            maxBytes = Math.min((long) CONSUMER_OFFSETS_MAX * CONSUMER_OFFSET_BYTES, heapBytes / 8);
-        }
-
-        private static long bytes(ConsumerOffset stored) {
-            String name = stored.consumer().name();
-            return CONSUMER_OFFSET_BYTES + (name == null ? 0 : (long) CONSUMER_NAME_CHAR_BYTES * name.length());
-        }
-
-        @Nullable
-        ConsumerOffset get(Incarnation incarnation, ConsumerKey consumer) {
-            return stored.getOrDefault(incarnation, Map.of()).get(consumer);
-        }
-
-        @Nullable
-        Long takenBack(Incarnation incarnation, ConsumerKey consumer) {
-            return takenBack.getOrDefault(incarnation, Map.of()).get(consumer);
-        }
-
-        private void endTakenBack(OffsetRecord record) {
-            Map<ConsumerKey, Long> offsets = takenBack.get(record.incarnation());
-            if (offsets != null) {
-                offsets.remove(record.consumer());
-            }
-        }
-
-        /** Sorted, so that the result does not depend on hash order. */
-        List<ConsumerOffset> list(Incarnation incarnation) {
-            return stored.getOrDefault(incarnation, Map.of()).values().stream()
-                    .sorted(Comparator.comparing(
-                                    (ConsumerOffset o) -> o.consumer().kind())
-                            .thenComparing(o -> o.consumer().id(), Integer::compareUnsigned))
-                    .toList();
-        }
-
-        /**
-         * Checks the limits for a new offset; an existing one can always be changed. Offsets beyond the limits, from an earlier version or a
-         * larger heap, are kept.
-         *
-         * @throws KeptlogException SERVER_BUSY when a limit is reached
-         */
-        void requireRoom(Incarnation incarnation, ConsumerKey consumer) {
-            Map<ConsumerKey, ConsumerOffset> offsets = stored.getOrDefault(incarnation, Map.of());
-            if (offsets.containsKey(consumer)) {
-                return;
-            }
-            if (offsets.size() >= Limits.CONSUMER_OFFSETS_PER_PARTITION_MAX) {
-                throw new KeptlogException(
-                        ErrorCode.SERVER_BUSY,
-                        "A partition keeps the offsets of at most " + Limits.CONSUMER_OFFSETS_PER_PARTITION_MAX
-                                + " consumers; delete some.");
-            }
-            if (usedBytes.get() + CONSUMER_OFFSET_BYTES > maxBytes) {
-                throw new KeptlogException(
-                        ErrorCode.SERVER_BUSY,
-                        "The server has no memory for the offsets of more consumers; delete some.");
-            }
-        }
-
-        boolean knows(Incarnation incarnation) {
-            return stored.containsKey(incarnation);
-        }
-
-        void apply(OffsetRecord record) {
-            switch (record.type()) {
-                case STORE -> {
-                    endTakenBack(record);
-                    Map<ConsumerKey, ConsumerOffset> offsets =
-                            stored.computeIfAbsent(record.incarnation(), incarnation -> new ConcurrentHashMap<>());
-                    ConsumerOffset before = offsets.get(record.consumer());
-                    ConsumerOffset now = new ConsumerOffset(record.consumer(), record.offset()).replacing(before);
-                    offsets.put(record.consumer(), now);
-                    usedBytes.addAndGet(bytes(now) - (before == null ? 0 : bytes(before)));
-                }
-                case DELETE -> {
-                    endTakenBack(record);
-                    Map<ConsumerKey, ConsumerOffset> offsets = stored.get(record.incarnation());
-                    ConsumerOffset before = offsets == null ? null : offsets.remove(record.consumer());
-                    if (before != null) {
-                        usedBytes.addAndGet(-bytes(before));
-                    }
-                }
-                case TAKEN_BACK -> takenBack
-                        .computeIfAbsent(record.incarnation(), incarnation -> new ConcurrentHashMap<>())
-                        .put(record.consumer(), record.offset());
-                case FORGET -> {
-                    takenBack.remove(record.incarnation());
-                    Map<ConsumerKey, ConsumerOffset> offsets = stored.remove(record.incarnation());
-                    if (offsets != null) {
-                        usedBytes.addAndGet(-offsets.values().stream()
-                                .mapToLong(OffsetTable::bytes)
-                                .sum());
-                    }
-                }
-            }
-        }
-
-        /** All offsets in parts of limited size. Concurrent changes may be included or not, because replaying them twice does no harm. */
-        Stream<byte[]> snapshot() {
-            Stream<OffsetRecord> offsets = stored.entrySet().stream()
-                    .flatMap(partition -> partition.getValue().values().stream()
-                            .map(o -> OffsetRecord.store(partition.getKey(), o.consumer(), o.offset())));
-            Stream<OffsetRecord> before = takenBack.entrySet().stream()
-                    .flatMap(partition -> partition.getValue().entrySet().stream()
-                            .map(o -> OffsetRecord.takenBack(partition.getKey(), o.getKey(), o.getValue())));
-            return Stream.concat(offsets, before)
-                    .gather(Gatherers.windowFixed(Journal.JOURNAL_SNAPSHOT_PART_BYTES / OffsetRecord.BYTES))
-                    .map(OffsetRecord::encode);
-        }
-    }
-
-    /**
-     * One change of the stored offsets. A journal record, or a part of a snapshot, holds any number of them, little-endian, 34 bytes each:
-     *
-     * <pre>
-     *  0  u8   type: 1 store, 2 delete, 3 forget all offsets of the partition, 4 taken back from this offset
-     *  1  u32  stream   5  u32  topic   9  u32  partition   13  u64  incarnation
-     * 21  u8   kind: 0 consumer, 1 consumer group   22  u32  consumer
-     * 26  u64  offset, 0 where the type has none
-     * </pre>
-     *
-     * A consumer's name is in records before the one that stores its offset: see {@link ConsumerNameWords}.
-     */
-    public record OffsetRecord(Type type, Incarnation incarnation, ConsumerKey consumer, long offset) {
-        public static final int BYTES = 34;
-        private static final ConsumerKey NOBODY = new ConsumerKey(ConsumerKey.Kind.CONSUMER, 0);
-
-        /** The kind of change. */
-        public enum Type {
-            STORE,
-            DELETE,
-            FORGET,
-            /** Follows the record that lowers or deletes the offset. A later store or delete cancels it. */
-            TAKEN_BACK
-        }
-
-        /** One incarnation of a partition. */
-        public record Incarnation(PartitionRef ref, long number) {
-            public static Incarnation of(PartitionSpec spec) {
-                return new Incarnation(spec.ref(), spec.incarnation());
-            }
-        }
-
-        public static OffsetRecord store(Incarnation incarnation, ConsumerKey consumer, long offset) {
-            return new OffsetRecord(Type.STORE, incarnation, consumer, offset);
-        }
-
-        public static OffsetRecord delete(Incarnation incarnation, ConsumerKey consumer) {
-            return new OffsetRecord(Type.DELETE, incarnation, consumer, 0);
-        }
-
-        /** @param offset the value before the recovery */
-        public static OffsetRecord takenBack(Incarnation incarnation, ConsumerKey consumer, long offset) {
-            return new OffsetRecord(Type.TAKEN_BACK, incarnation, consumer, offset);
-        }
-
-        public static OffsetRecord forget(Incarnation incarnation) {
-            return new OffsetRecord(Type.FORGET, incarnation, NOBODY, 0);
-        }
-
-        public static byte[] encode(List<OffsetRecord> records) {
-            int count = records.stream().mapToInt(r -> 1 + r.nameWords().length).sum();
-            ByteBuffer bytes = ByteBuffer.allocate(count * BYTES).order(ByteOrder.LITTLE_ENDIAN);
-            for (OffsetRecord r : records) {
-                for (long word : r.nameWords()) {
-                    r.put(bytes, Type.DELETE, word);
-                }
-                r.put(bytes, r.type, r.offset);
-            }
-            return bytes.array();
-        }
-
-        private long[] nameWords() {
-            return ConsumerNameWords.of(type == Type.STORE ? consumer.name() : null);
-        }
-
-        private void put(ByteBuffer bytes, Type as, long last) {
-            byte code =
-                    switch (as) {
-                        case STORE -> 1;
-                        case DELETE -> 2;
-                        case FORGET -> 3;
-                        case TAKEN_BACK -> 4;
-                    };
-            PartitionRef ref = incarnation.ref;
-            bytes.put(code).putInt(ref.streamId()).putInt(ref.topicId()).putInt(ref.partitionId());
-            bytes.putLong(incarnation.number);
-            bytes.put((byte) (consumer.kind() == ConsumerKey.Kind.CONSUMER ? 0 : 1))
-                    .putInt(consumer.id());
-            bytes.putLong(last);
-        }
-
-        /**
-         * @throws IllegalArgumentException these are not offset records
-         */
-        public static List<OffsetRecord> decode(byte[] bytes) {
-            if (bytes.length % BYTES != 0) {
-                throw new IllegalArgumentException(bytes.length + " bytes are not a multiple of " + BYTES);
-            }
-            ByteBuffer b = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
-            var records = new ArrayList<OffsetRecord>(bytes.length / BYTES);
-            var name = new ArrayList<Long>();
-            while (b.hasRemaining()) {
-                Type type =
-                        switch (b.get()) {
-                            case 1 -> Type.STORE;
-                            case 2 -> Type.DELETE;
-                            case 3 -> Type.FORGET;
-                            case 4 -> Type.TAKEN_BACK;
-                            default -> throw new IllegalArgumentException("unknown type of offset record");
-                        };
-                var incarnation = new Incarnation(new PartitionRef(b.getInt(), b.getInt(), b.getInt()), b.getLong());
-                ConsumerKey.Kind kind = b.get() == 0 ? ConsumerKey.Kind.CONSUMER : ConsumerKey.Kind.CONSUMER_GROUP;
-                int id = b.getInt();
-                long offset = b.getLong();
-                if (type == Type.DELETE && offset != 0) {
-                    name.add(offset);
-                } else {
-                    var consumer = new ConsumerKey(kind, id, ConsumerNameWords.name(name));
-                    records.add(new OffsetRecord(type, incarnation, consumer, offset));
-                    name.clear();
-                }
-            }
-            return records;
-        }
     }
 }

@@ -6,7 +6,6 @@ import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.StoreFile;
 import io.keptlog.storage.journal.JournalFile.Frame;
-import io.keptlog.storage.journal.JournalFile.JournalLayout;
 import io.keptlog.storage.journal.JournalRecovery.LoadedJournal.Condition;
 import io.keptlog.storage.journal.JournalRecovery.ScannedFile.Verdict;
 import java.io.IOException;

@@ -16,13 +16,13 @@ import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.FrameHeader;
 import io.keptlog.storage.frame.ProducerStates.ProducerVerdict;
-import io.keptlog.storage.log.Checkpoint.CheckpointWriter;
-import io.keptlog.storage.log.LogContext.FrameBuffers.FrameBuffer;
-import io.keptlog.storage.log.LogRecovery.RecoveredLog;
-import io.keptlog.storage.log.LogSegment.SegmentSummary;
-import io.keptlog.storage.log.OffsetIndex.IndexFile;
-import io.keptlog.storage.log.SegmentPreallocator.PreparedSegment;
-import io.keptlog.storage.log.SegmentedLog.Tail;
+import io.keptlog.storage.log.FrameBuffers.FrameBuffer;
+import io.keptlog.storage.log.format.Checkpoint;
+import io.keptlog.storage.log.format.IndexFile;
+import io.keptlog.storage.log.format.SegmentFile;
+import io.keptlog.storage.log.format.SegmentHeader;
+import io.keptlog.storage.log.format.SegmentSummary;
+import io.keptlog.storage.log.recovery.RecoveredLog;
 import io.keptlog.storage.sync.GroupCommit;
 import io.keptlog.storage.sync.GroupCommit.Syncable;
 import java.io.IOException;
@@ -46,7 +46,8 @@ import org.slf4j.LoggerFactory;
 final class LogAppender implements SyncTarget {
     private static final Logger LOG = LoggerFactory.getLogger(LogAppender.class);
 
-    private final SegmentedLog log;
+    private final LogState log;
+    private final LogDirectory directory;
     private final LogContext context;
     private final ReentrantLock lock = new ReentrantLock();
     /** Signalled when space is ready, a new segment has begun, or the log takes no more appends. */
@@ -65,14 +66,15 @@ final class LogAppender implements SyncTarget {
     private final ConcurrentLinkedQueue<LogSegment> sealedUnsynced = new ConcurrentLinkedQueue<>();
 
     /** @param log open, as recovery found it */
-    LogAppender(SegmentedLog log, RecoveredLog recovered) {
+    LogAppender(LogContext context, LogState log, LogDirectory directory, RecoveredLog recovered) {
         this.log = log;
-        this.context = log.context();
+        this.directory = directory;
+        this.context = context;
         this.groupCommit =
                 new GroupCommit(new LogSync(), context.syncs(), log.synced().endOffset());
-        this.space = new SegmentPreallocator(log, lock, changed, groupCommit::fence);
-        this.producers = new ProducerStateManager(log, lock, recovered.producers());
-        this.checkpoints = new CheckpointWriter(log, producers, recovered.checkpoint(), recovered.epochs());
+        this.space = new SegmentPreallocator(context, log, directory, lock, changed, groupCommit::fence);
+        this.producers = new ProducerStateManager(context, log, directory, lock, recovered.producers());
+        this.checkpoints = new CheckpointWriter(log, directory, producers, recovered.checkpoint(), recovered.epochs());
     }
 
     /** See {@link io.keptlog.storage.PartitionLog#append}. */
@@ -131,7 +133,7 @@ final class LogAppender implements SyncTarget {
                 return null;
             }
             long end = tail.position() + frame.length();
-            if (end <= LogSegment.limit(log.spec().options())
+            if (end <= SegmentFile.limit(log.spec().options())
                     || tail.position() == SegmentHeader.FIRST_FRAME_POSITION) {
                 if (end <= tail.active().space().readyEnd()) {
                     return new Attempt(write(frame, batch, tail), 0);
@@ -213,7 +215,7 @@ final class LogAppender implements SyncTarget {
             groupCommit.fence(e);
             return;
         }
-        last.active().seal(last);
+        last.active().seal(last.position(), last.chain());
         sealedUnsynced.add(last.active());
         List<LogSegment> segments = new ArrayList<>(log.segments());
         segments.add(segment);
@@ -230,7 +232,8 @@ final class LogAppender implements SyncTarget {
         rolling = true;
         lock.unlock();
         try {
-            return LogSegment.create(log, next, baseOffset);
+            var header = new SegmentHeader(log.ref(), log.spec().incarnation(), baseOffset, context.nowMicros());
+            return LogSegment.create(directory, context.mappings(), next, header);
         } finally {
             lock.lock();
             rolling = false;
@@ -325,7 +328,8 @@ final class LogAppender implements SyncTarget {
 
         private void syncDirectory() throws IOException {
             try {
-                log.inPlace(() -> log.files().syncDirectory(log.paths().directory()));
+                directory.inPlace(
+                        () -> directory.files().syncDirectory(directory.paths().directory()));
             } catch (IOException e) {
                 if (!log.condition().deleted()) {
                     throw e;
@@ -360,10 +364,10 @@ final class LogAppender implements SyncTarget {
         private void writeIndex(LogSegment segment) {
             SegmentSummary summary = Objects.requireNonNull(segment.sealed());
             try {
-                log.inPlace(() -> {
-                    if (log.files().exists(segment.path())) {
-                        Path index = log.paths().index(segment.baseOffset());
-                        IndexFile.write(log.files(), index, log.spec().incarnation(), summary, segment.index());
+                directory.inPlace(() -> {
+                    if (directory.files().exists(segment.path())) {
+                        Path index = directory.paths().index(segment.baseOffset());
+                        IndexFile.write(directory.files(), index, log.spec().incarnation(), summary, segment.index());
                     }
                 });
             } catch (IOException e) {
@@ -449,9 +453,9 @@ final class LogAppender implements SyncTarget {
 
     private void deleteFiles(LogSegment segment) {
         segment.retire();
-        for (Path file : List.of(segment.path(), log.paths().index(segment.baseOffset()))) {
+        for (Path file : List.of(segment.path(), directory.paths().index(segment.baseOffset()))) {
             try {
-                log.inPlace(() -> DurableFiles.deleteTree(log.files(), file));
+                directory.inPlace(() -> DurableFiles.deleteTree(directory.files(), file));
             } catch (IOException e) {
                 LOG.warn("Cannot delete {}; the next start deletes it", file, e);
             }

@@ -5,23 +5,23 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability.AtRisk;
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.Fault;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
-import io.keptlog.domain.StoreObserver;
 import io.keptlog.domain.catalog.CatalogState.Tombstone;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.PartitionLogs;
-import io.keptlog.storage.RecoveryReports;
-import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
-import io.keptlog.storage.log.LogRecovery.RecoveredLog;
-import io.keptlog.storage.log.LogSegment.MappingBudget;
+import io.keptlog.storage.log.format.Checkpoint;
+import io.keptlog.storage.log.format.CleanShutdownFile;
+import io.keptlog.storage.log.format.PartitionDirectories;
+import io.keptlog.storage.log.format.PartitionPaths;
+import io.keptlog.storage.log.recovery.CatalogView;
+import io.keptlog.storage.log.recovery.LogLoader;
+import io.keptlog.storage.log.recovery.LogRecovery;
+import io.keptlog.storage.log.recovery.RecoveredLog;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.file.Path;
-import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -29,7 +29,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
@@ -44,12 +43,6 @@ import org.slf4j.LoggerFactory;
  * graceful stop ({@link #drain}, then {@link #close}) leaves the {@link CleanShutdownFile}.
  */
 public final class LogManager implements PartitionLogs {
-    /** Concurrent fsyncs that writers wait for: the kernel merges the flushes of up to about this many files. */
-    private static final int SYNC_THREADS = 32;
-    /** Far below the 65,530 mappings that Linux allows a process by default, which leaves space for those that readers still hold. */
-    private static final int MAPPED_SEGMENTS_MAX = 8_192;
-    /** Partitions that are recovered at the same time; the disk is the bottleneck. */
-    private static final int RECOVERY_THREADS = 8;
 
     private static final Logger LOG = LoggerFactory.getLogger(LogManager.class);
     private static final long RETRY_READ_ONLY_NANOS = TimeUnit.SECONDS.toNanos(2);
@@ -78,7 +71,7 @@ public final class LogManager implements PartitionLogs {
         this.environment = environment;
         this.context = LogContext.of(environment, settings);
         this.directories = new PartitionDirectories(environment.dataDir(), environment.files());
-        this.recovery = new LogRecovery(environment);
+        this.recovery = new LogRecovery(environment.forRecovery());
         this.flushAgeNanos = TimeUnit.MILLISECONDS.toNanos(settings.flushAgeMillis());
         this.ticker = environment.threads().newThread(this::runTicker);
     }
@@ -93,7 +86,8 @@ public final class LogManager implements PartitionLogs {
             throws IOException {
         LogManager manager = new LogManager(environment, settings);
         try {
-            var loader = new LogLoader(environment, manager.directories, manager.recovery, settings.recoveryThreads());
+            var loader = new LogLoader(
+                    environment.forRecovery(), manager.directories, manager.recovery, settings.recoveryThreads());
             List<RecoveredLog> found = loader.load(catalog);
             manager.epoch = environment
                     .epochs()
@@ -116,7 +110,7 @@ public final class LogManager implements PartitionLogs {
         PartitionRef ref = recovered.spec().ref();
         SegmentedLog log = new SegmentedLog(context, recovered, directories.inPlace(ref), epoch);
         if (draining) {
-            log.drain();
+            log.state().drain();
         }
         logs.put(ref, log);
     }
@@ -246,11 +240,11 @@ public final class LogManager implements PartitionLogs {
         List<SegmentedLog> open = new ArrayList<>();
         List<PartitionRef> failed = new ArrayList<>();
         for (SegmentedLog log : logs.values()) {
-            log.drain();
-            if (log.appender() != null && log.open()) {
+            log.state().drain();
+            if (log.appender() != null && log.state().open()) {
                 open.add(log);
                 log.appender().requestFinalSync();
-            } else if (log.condition().state() == LogStatus.State.FENCED) {
+            } else if (log.state().condition().state() == LogStatus.State.FENCED) {
                 failed.add(log.spec().ref());
             }
         }
@@ -260,7 +254,7 @@ public final class LogManager implements PartitionLogs {
             Checkpoint end = Objects.requireNonNull(log.appender()).awaitFinalSync(deadline);
             if (end != null) {
                 ends.put(log.spec().ref(), end);
-            } else if (!log.condition().deleted()) {
+            } else if (!log.state().condition().deleted()) {
                 failed.add(log.spec().ref());
                 allSynced = false;
             }
@@ -316,7 +310,7 @@ public final class LogManager implements PartitionLogs {
         if (System.nanoTime() - retriedNanos >= RETRY_READ_ONLY_NANOS) {
             retriedNanos = System.nanoTime();
             for (SegmentedLog log : logs.values()) {
-                if (log.condition().state() == LogStatus.State.READ_ONLY) {
+                if (log.state().condition().state() == LogStatus.State.READ_ONLY) {
                     context.background().execute(() -> retryRecovery(log));
                 }
             }
@@ -349,84 +343,5 @@ public final class LogManager implements PartitionLogs {
     /** For tests. */
     MappingBudget mappings() {
         return context.mappings();
-    }
-
-    /**
-     * Settings of the logs. The defaults fit a small server.
-     *
-     * @param flushAgeMillis unsynced messages are synced at this age at the latest
-     * @param syncThreads threads that run fsyncs for all partitions together
-     * @param slowSyncMillis an fsync that takes longer is logged as a warning
-     * @param mappedSegmentsMax segments mapped into memory at the same time
-     * @param recoveryThreads partitions recovered at the same time
-     */
-    public record LogSettings(
-            int flushAgeMillis, int syncThreads, int slowSyncMillis, int mappedSegmentsMax, int recoveryThreads) {
-        public static LogSettings defaults() {
-            return new LogSettings(
-                    Limits.FLUSH_AGE_DEFAULT_MILLIS,
-                    SYNC_THREADS,
-                    Limits.SLOW_SYNC_MILLIS,
-                    MAPPED_SEGMENTS_MAX,
-                    RECOVERY_THREADS);
-        }
-
-        public LogSettings withFlushAgeMillis(int millis) {
-            return new LogSettings(millis, syncThreads, slowSyncMillis, mappedSegmentsMax, recoveryThreads);
-        }
-    }
-
-    /**
-     * The partitions that exist according to the catalog.
-     *
-     * @param removals deleted partitions whose files may still be there
-     * @param complete false when the catalog is damaged. Then a directory that it does not name may belong to a lost record, and is left alone
-     */
-    public record CatalogView(List<PartitionSpec> specs, List<Tombstone> removals, boolean complete) {
-        public CatalogView {
-            specs = List.copyOf(specs);
-            removals = List.copyOf(removals);
-        }
-    }
-
-    /**
-     * What the logs need from the rest of the server.
-     *
-     * @param dataDir locked by this process
-     * @param clock for append times
-     * @param threads creates platform threads that nothing interrupts
-     * @param cuts learns where each recovered log ends before it takes appends
-     */
-    public record StoreEnvironment(
-            Path dataDir,
-            FileLayer files,
-            InstantSource clock,
-            ThreadFactory threads,
-            EpochSource epochs,
-            RecoveryReports reports,
-            CutListener cuts,
-            StoreObserver observer) {}
-
-    /** Numbers the starts of this server. A number is on stable storage before it is used, and never used twice. */
-    @FunctionalInterface
-    public interface EpochSource {
-        /** Returns the number of this start. Raises it first if a log already contains it or a higher one. */
-        long above(long newestInLogs) throws IOException;
-    }
-
-    /** Learns where a recovered log ends, before anything is appended to it. */
-    @FunctionalInterface
-    public interface CutListener {
-        /**
-         * Moves everything else that refers to offsets beyond the end of the log back to the end, on stable storage when this returns. Called
-         * for every partition that becomes appendable, because a power failure can remove a tail without a trace. Must be repeatable, because a
-         * recovery that was killed starts again. Not called for a damaged partition.
-         *
-         * @param endOffset exclusive
-         */
-        void onCut(PartitionSpec partition, long firstOffset, long endOffset);
-
-        /** Nothing else refers to offsets. */
-        CutListener NONE = (partition, firstOffset, endOffset) -> {};
     }
 }

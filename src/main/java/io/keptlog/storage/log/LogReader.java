@@ -8,8 +8,8 @@ import io.keptlog.domain.message.RecordLayout;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.domain.message.Slice.RecordRun;
 import io.keptlog.storage.frame.FrameHeader;
-import io.keptlog.storage.log.LogSegment.Mapping;
-import io.keptlog.storage.log.SegmentedLog.Tail;
+import io.keptlog.storage.log.VerifiedFrames.Blocks;
+import io.keptlog.storage.log.format.OffsetIndex;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
@@ -18,7 +18,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -56,35 +55,21 @@ final class LogReader {
     private boolean full;
 
     /** @param bound reads only frames before it */
-    LogReader(SegmentedLog log, List<LogSegment> segments, Tail bound, int maxMessages, long maxBytes) {
-        this.coldReads = log.context().coldReads();
-        this.longReads = log.context().longReads();
-        this.verifiedFrames = log.context().verifiedFrames();
-        this.incarnation = log.spec().incarnation();
+    LogReader(
+            LogContext context,
+            long incarnation,
+            List<LogSegment> segments,
+            Tail bound,
+            int maxMessages,
+            long maxBytes) {
+        this.coldReads = context.coldReads();
+        this.longReads = context.longReads();
+        this.verifiedFrames = context.verifiedFrames();
+        this.incarnation = incarnation;
         this.segments = segments;
         this.bound = bound;
         this.maxMessages = maxMessages;
         this.maxBytes = maxBytes;
-    }
-
-    /** Offsets that cannot be read. */
-    static final class DamagedException extends Exception {
-        private final long fromOffset;
-        private final long toOffset;
-
-        DamagedException(long fromOffset, long toOffset, String reason, @Nullable Throwable cause) {
-            super(reason, cause);
-            this.fromOffset = fromOffset;
-            this.toOffset = toOffset;
-        }
-
-        long fromOffset() {
-            return fromOffset;
-        }
-
-        long toOffset() {
-            return toOffset;
-        }
     }
 
     List<RecordRun> runs() {
@@ -195,13 +180,13 @@ final class LogReader {
         boolean smallPart = header.bodyLength() >= Blocks.FRAME_MIN_BYTES && wanted <= header.count() / 2;
         Blocks blocks = smallPart ? verifiedFrames.find(header) : null;
         if (blocks != null) {
-            int first = skip / blocks.recordsEach;
-            int last = (skip + wanted - 1) / blocks.recordsEach;
-            pages.require(bodyPosition + blocks.starts[first], blocks.starts[last + 1] - blocks.starts[first]);
+            int first = skip / blocks.recordsEach();
+            int last = (skip + wanted - 1) / blocks.recordsEach();
+            pages.require(bodyPosition + blocks.starts()[first], blocks.starts()[last + 1] - blocks.starts()[first]);
             for (int block = first; block <= last; block++) {
-                verify(blocks.bytes(body, block), blocks.checksums[block], header);
+                verify(blocks.bytes(body, block), blocks.checksums()[block], header);
             }
-            takePart(body, header, skip, first * blocks.recordsEach, blocks.starts[first]);
+            takePart(body, header, skip, first * blocks.recordsEach(), blocks.starts()[first]);
             return;
         }
         pages.require(bodyPosition, header.bodyLength());
@@ -252,9 +237,9 @@ final class LogReader {
         int at = 0;
         for (int record = 0; record < header.count(); record++) {
             at += (int) recordLength(body, at, header);
-            blocks.starts[record / recordsEach + 1] = at;
+            blocks.starts()[record / recordsEach + 1] = at;
         }
-        Arrays.setAll(blocks.checksums, block -> checksum(blocks.bytes(body, block)));
+        Arrays.setAll(blocks.checksums(), block -> checksum(blocks.bytes(body, block)));
         return blocks;
     }
 
@@ -363,40 +348,6 @@ final class LogReader {
             return endOffset(segment);
         } finally {
             mapping.release();
-        }
-    }
-
-    /**
-     * A large frame, divided into blocks of records, with checksums that were computed when the whole frame was found intact. Without them,
-     * reading a batch of 1,000 messages one by one would verify it 1,000 times.
-     *
-     * @param starts where each block begins in the body, and where the last one ends
-     */
-    private record Blocks(FrameHeader header, int recordsEach, int[] starts, int[] checksums) {
-        static final int FRAME_MIN_BYTES = 16 << 10;
-        static final int MIN_BYTES = 2 << 10;
-        static final int COUNT_MAX = 128;
-
-        MemorySegment bytes(MemorySegment body, int block) {
-            return body.asSlice(starts[block], starts[block + 1] - starts[block]);
-        }
-    }
-
-    /** The blocks of recently read frames of all logs, about 1 MiB at most. A frame replaces the one in its slot. Thread-safe. */
-    static final class VerifiedFrames {
-        private final AtomicReferenceArray<Blocks> slots = new AtomicReferenceArray<>(1024);
-
-        private @Nullable Blocks find(FrameHeader header) {
-            Blocks found = slots.get(slot(header));
-            return found != null && found.header.equals(header) ? found : null;
-        }
-
-        private void add(Blocks blocks) {
-            slots.set(slot(blocks.header), blocks);
-        }
-
-        private int slot(FrameHeader header) {
-            return Math.floorMod(header.bodyCrc(), slots.length());
         }
     }
 }

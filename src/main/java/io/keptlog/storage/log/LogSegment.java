@@ -1,26 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.log;
 
-import io.keptlog.domain.PartitionSpec.LogOptions;
-import io.keptlog.storage.PartitionLog.SealedSegment;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.StoreFile;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.FrameHeader;
-import io.keptlog.storage.log.LogRecovery.RecoveredSegment;
-import io.keptlog.storage.log.SegmentPreallocator.PreparedSegment;
-import io.keptlog.storage.log.SegmentPreallocator.SegmentSpace;
-import io.keptlog.storage.log.SegmentedLog.Tail;
+import io.keptlog.storage.log.format.OffsetIndex;
+import io.keptlog.storage.log.format.SegmentFile;
+import io.keptlog.storage.log.format.SegmentHeader;
+import io.keptlog.storage.log.format.SegmentSummary;
+import io.keptlog.storage.log.recovery.RecoveredSegment;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
@@ -31,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * file descriptor, so that it sees every failed write-back.
  * <p>A crash leaves whole frames, and at most one torn frame at the end.
  */
-public final class LogSegment {
+final class LogSegment implements MappingBudget.Mapped {
     private final FileLayer files;
     private final MappingBudget budget;
     private final Path path;
@@ -55,14 +50,15 @@ public final class LogSegment {
     private boolean retired;
 
     private LogSegment(
-            LogContext context,
+            FileLayer files,
+            MappingBudget budget,
             Path path,
             OffsetIndex index,
             @Nullable StoreFile file,
             @Nullable SegmentSpace space,
             boolean nameDurable) {
-        this.files = context.files();
-        this.budget = context.mappings();
+        this.files = files;
+        this.budget = budget;
         this.path = path;
         this.baseOffset = index.baseOffset();
         this.index = index;
@@ -76,11 +72,12 @@ public final class LogSegment {
      *
      * @param takesFrames whether to open the file for writing as well
      */
-    static LogSegment open(LogContext context, RecoveredSegment found, boolean takesFrames) throws IOException {
-        StoreFile file = takesFrames ? context.files().open(found.file(), FileLayer.Mode.READ_WRITE) : null;
+    static LogSegment open(FileLayer files, MappingBudget budget, RecoveredSegment found, boolean takesFrames)
+            throws IOException {
+        StoreFile file = takesFrames ? files.open(found.file(), FileLayer.Mode.READ_WRITE) : null;
         try {
-            SegmentSpace space = file == null ? null : new SegmentSpace(context.files(), found.file(), file.size());
-            var segment = new LogSegment(context, found.file(), found.index(), file, space, true);
+            SegmentSpace space = file == null ? null : new SegmentSpace(files, found.file(), file.size());
+            var segment = new LogSegment(files, budget, found.file(), found.index(), file, space, true);
             segment.firstAppendTimeMicros = found.summary().firstAppendTimeMicros();
             segment.sealed = found.sealed() ? found.summary() : null;
             return segment;
@@ -96,19 +93,15 @@ public final class LogSegment {
      * Makes a prepared file the log's next segment. The file gets its header and its name before its first frame, so that a killed process
      * leaves no frame in a file without a name. Both are synced before the first persisted acknowledgement in the segment.
      */
-    static LogSegment create(SegmentedLog log, PreparedSegment next, long baseOffset) throws IOException {
-        Path path = log.paths().log(baseOffset);
-        var header = new SegmentHeader(
-                log.ref(), log.spec().incarnation(), baseOffset, log.context().nowMicros());
+    static LogSegment create(LogDirectory directory, MappingBudget budget, PreparedSegment next, SegmentHeader header)
+            throws IOException {
+        FileLayer files = directory.files();
+        Path path = directory.paths().log(header.baseOffset());
         next.file().write(header.toBlock(), 0);
-        log.inPlace(() -> log.files().rename(next.path(), path));
+        directory.inPlace(() -> files.rename(next.path(), path));
         next.space().renamed(path);
-        return new LogSegment(log.context(), path, new OffsetIndex(baseOffset), next.file(), next.space(), false);
-    }
-
-    /** The position at which a segment is full. A frame that would end beyond it goes to the next segment, unless it is the first. */
-    static long limit(LogOptions options) {
-        return SegmentHeader.FIRST_FRAME_POSITION + options.segmentSizeBytes();
+        return new LogSegment(
+                files, budget, path, new OffsetIndex(header.baseOffset()), next.file(), next.space(), false);
     }
 
     long baseOffset() {
@@ -154,7 +147,7 @@ public final class LogSegment {
     void append(FrameHeader header, MemorySegment frame, long position) throws IOException {
         long end = position + frame.byteSize();
         if (leftoverEnd > end) {
-            SegmentSpace.writeZeros(file(), end, leftoverEnd);
+            SegmentFile.writeZeros(file(), end, leftoverEnd);
         }
         try {
             file().write(frame, position);
@@ -172,12 +165,12 @@ public final class LogSegment {
 
     private void takeBack(long position, long end, IOException write) throws WriteLostException {
         try {
-            SegmentSpace.writeZeros(file(), position, Math.min(end, position + FrameHeader.HEADER_BYTES));
+            SegmentFile.writeZeros(file(), position, Math.min(end, position + FrameHeader.HEADER_BYTES));
         } catch (IOException e) {
             throw new WriteLostException(write, e);
         }
         try {
-            SegmentSpace.writeZeros(file(), position, leftoverEnd);
+            SegmentFile.writeZeros(file(), position, leftoverEnd);
             leftoverEnd = 0;
         } catch (IOException e) {
             // Without its header the rest is not a frame; it is cleared before the next write.
@@ -194,8 +187,8 @@ public final class LogSegment {
     }
 
     /** Ends the segment before the tail shows the next one. */
-    void seal(Tail last) {
-        sealed = new SegmentSummary(baseOffset, last.position(), firstAppendTimeMicros, last.chain());
+    void seal(long endPosition, FrameChain end) {
+        sealed = new SegmentSummary(baseOffset, endPosition, firstAppendTimeMicros, end);
     }
 
     void sync() throws IOException {
@@ -215,14 +208,14 @@ public final class LogSegment {
     Mapping pin(long end) throws IOException {
         recentlyRead = true;
         Mapping current = mapping;
-        if (current != null && current.memory.byteSize() >= end && current.tryPin()) {
+        if (current != null && current.memory().byteSize() >= end && current.tryPin()) {
             return current;
         }
         Mapping made;
         mappingLock.lock();
         try {
             current = mapping;
-            if (current != null && current.memory.byteSize() >= end && current.tryPin()) {
+            if (current != null && current.memory().byteSize() >= end && current.tryPin()) {
                 return current;
             }
             if (retired) {
@@ -256,7 +249,8 @@ public final class LogSegment {
     }
 
     /** Unmaps the file when the last pin is gone. The next read maps it again. */
-    private void unmap() {
+    @Override
+    public void unmap() {
         Mapping old;
         mappingLock.lock();
         try {
@@ -282,121 +276,10 @@ public final class LogSegment {
         unmap();
     }
 
-    private boolean takeRecentlyRead() {
+    @Override
+    public boolean takeRecentlyRead() {
         boolean was = recentlyRead;
         recentlyRead = false;
         return was;
-    }
-
-    /** One mapping of the file. It is unmapped when nobody holds it any more; the segment itself is one holder. */
-    static final class Mapping {
-        private final MemorySegment memory;
-        private final Arena arena;
-        private final AtomicInteger pins = new AtomicInteger(1);
-
-        Mapping(MemorySegment memory, Arena arena) {
-            this.memory = memory.asReadOnly();
-            this.arena = arena;
-        }
-
-        MemorySegment memory() {
-            return memory;
-        }
-
-        private boolean tryPin() {
-            int now = pins.get();
-            while (now > 0) {
-                if (pins.compareAndSet(now, now + 1)) {
-                    return true;
-                }
-                now = pins.get();
-            }
-            return false;
-        }
-
-        /** Only a holder may call this, for one more holder. */
-        void hold() {
-            pins.incrementAndGet();
-        }
-
-        void release() {
-            int left = pins.decrementAndGet();
-            if (left == 0) {
-                arena.close();
-            } else if (left < 0) {
-                throw new IllegalStateException("A mapping was released more often than it was pinned");
-            }
-        }
-    }
-
-    /**
-     * Limits the number of mapped segments, because the system allows a process 65,530 mappings by default. When one more is mapped, the
-     * segments that were not read for the longest time are unmapped. Segments that are being read stay mapped and may exceed the limit.
-     * Thread-safe.
-     */
-    static final class MappingBudget {
-        private final int segmentsMax;
-        private final LinkedHashSet<LogSegment> mapped = new LinkedHashSet<>();
-
-        MappingBudget(int segmentsMax) {
-            this.segmentsMax = segmentsMax;
-        }
-
-        private void mapped(LogSegment segment) {
-            List<LogSegment> idle = new ArrayList<>();
-            synchronized (this) {
-                mapped.add(segment);
-                // One round at most: a segment that was read since the last round gets a second chance.
-                for (int looks = mapped.size(); mapped.size() > segmentsMax && looks > 0; looks--) {
-                    LogSegment oldest = mapped.removeFirst();
-                    if (oldest == segment || (oldest.takeRecentlyRead() && looks > 1)) {
-                        mapped.add(oldest);
-                    } else {
-                        idle.add(oldest);
-                    }
-                }
-            }
-            idle.forEach(LogSegment::unmap);
-        }
-
-        private synchronized void forget(LogSegment segment) {
-            mapped.remove(segment);
-        }
-
-        synchronized int mappedSegments() {
-            return mapped.size();
-        }
-    }
-
-    /**
-     * The bounds of a segment, known without reading its frames. Stored in the index file.
-     *
-     * @param endPosition byte after the last frame
-     * @param firstAppendTimeMicros append time of the first frame, 0 when there is none
-     * @param end the point after the last frame
-     */
-    public record SegmentSummary(long baseOffset, long endPosition, long firstAppendTimeMicros, FrameChain end) {
-        public SegmentSummary {
-            boolean empty = endPosition == SegmentHeader.FIRST_FRAME_POSITION;
-            if (baseOffset < 0
-                    || endPosition < SegmentHeader.FIRST_FRAME_POSITION
-                    || end.endOffset() < baseOffset
-                    || empty != (end.endOffset() == baseOffset)) {
-                throw new IllegalArgumentException("impossible segment: base offset " + baseOffset + ", end offset "
-                        + end.endOffset() + ", end position " + endPosition);
-            }
-        }
-
-        public long endOffset() {
-            return end.endOffset();
-        }
-
-        SealedSegment forRetention() {
-            return new SealedSegment(
-                    baseOffset,
-                    endOffset(),
-                    endPosition - SegmentHeader.FIRST_FRAME_POSITION,
-                    end.lastAppendTimeMicros());
-        }
     }
 }

@@ -11,21 +11,18 @@ import io.keptlog.storage.PartitionLogs;
 import io.keptlog.storage.RecoveryReports;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.frame.FrameChain;
-import io.keptlog.storage.log.FrameScanner.FileFrameBytes;
-import io.keptlog.storage.log.FrameScanner.FrameBytes;
-import io.keptlog.storage.log.FrameScanner.FrameVisitor;
-import io.keptlog.storage.log.LogReader.DamagedException;
-import io.keptlog.storage.log.LogRecovery.PartitionReports;
-import io.keptlog.storage.log.LogSegment.SegmentSummary;
-import io.keptlog.storage.log.TailCheck.Damage;
+import io.keptlog.storage.log.format.FileFrameBytes;
+import io.keptlog.storage.log.format.FrameScanner;
+import io.keptlog.storage.log.format.FrameVisitor;
+import io.keptlog.storage.log.format.SegmentSummary;
+import io.keptlog.storage.log.recovery.Damage;
+import io.keptlog.storage.log.recovery.PartitionReports;
 import java.io.IOException;
-import java.lang.foreign.MemorySegment;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.HashSet;
 import java.util.Set;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
@@ -95,7 +92,7 @@ public final class Scrubber implements AutoCloseable {
     private void pass() {
         for (PartitionLog log : logs.all()) {
             if (log instanceof SegmentedLog segmentedLog) {
-                for (LogSegment segment : segmentedLog.segments()) {
+                for (LogSegment segment : segmentedLog.state().segments()) {
                     SegmentSummary summary = segment.sealed();
                     if (summary != null && !pace.isClosed()) {
                         scrub(segmentedLog, segment.path(), summary);
@@ -156,7 +153,8 @@ public final class Scrubber implements AutoCloseable {
 
     private void damaged(SegmentedLog log, SegmentSummary summary, long from, long to, long position, String what) {
         PartitionSpec spec = log.spec();
-        if (log.condition().deleted() || !reported.add(new Reported(spec.incarnation(), summary.baseOffset()))) {
+        if (log.state().condition().deleted()
+                || !reported.add(new Reported(spec.incarnation(), summary.baseOffset()))) {
             return;
         }
         String reason =
@@ -174,71 +172,6 @@ public final class Scrubber implements AutoCloseable {
         pace.close();
         if (thread.isAlive() && !Deadline.inMillis(CLOSE_MILLIS).join(thread)) {
             LOG.warn("The scrubber is still reading after {} ms", CLOSE_MILLIS);
-        }
-    }
-
-    /** Limits the rate of the scrubber, and stops it. One thread reads, any thread closes. */
-    static final class ScrubPace implements AutoCloseable {
-        private static final double NANOS_PER_SECOND = 1e9;
-
-        private final long bytesPerSecond;
-        private final CountDownLatch closed = new CountDownLatch(1);
-        private long dueNanos = System.nanoTime();
-
-        ScrubPace(long bytesPerSecond) {
-            this.bytesPerSecond = bytesPerSecond;
-        }
-
-        boolean isClosed() {
-            return closed.getCount() == 0;
-        }
-
-        /** Returns after this time, or when the scrubber is closed. */
-        void rest(long nanos) {
-            boolean unused = Deadline.inNanos(nanos).await(closed);
-        }
-
-        private void spend(long bytes) {
-            long now = System.nanoTime();
-            long cost = (long) (bytes * NANOS_PER_SECOND / bytesPerSecond);
-            dueNanos = Math.max(now, dueNanos) + cost;
-            rest(dueNanos - now);
-        }
-
-        /** The bytes up to {@code end}, read no faster than the rate. Throws an IOException after the scrubber was closed. */
-        FrameBytes limit(FileFrameBytes bytes, long end) {
-            long size = Math.min(end, bytes.sizeBytes());
-            return new FrameBytes() {
-                private long paid = bytes.bytesRead();
-
-                @Override
-                public long sizeBytes() {
-                    return size;
-                }
-
-                @Override
-                public MemorySegment view(long position, long lengthBytes) throws IOException {
-                    if (isClosed()) {
-                        throw new IOException("The scrubber was closed");
-                    }
-                    MemorySegment view = bytes.view(position, Math.min(lengthBytes, Math.max(0, size - position)));
-                    if (bytes.bytesRead() > paid) {
-                        spend(bytes.bytesRead() - paid);
-                        paid = bytes.bytesRead();
-                    }
-                    return view;
-                }
-
-                @Override
-                public long dataFrom(long position) throws IOException {
-                    return bytes.dataFrom(position);
-                }
-            };
-        }
-
-        @Override
-        public void close() {
-            closed.countDown();
         }
     }
 }

@@ -4,10 +4,9 @@ package io.keptlog.storage.log;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.file.FileLayer.StoreFile;
-import io.keptlog.storage.log.SegmentedLog.Tail;
+import io.keptlog.storage.log.format.SegmentFile;
+import io.keptlog.storage.log.format.SegmentHeader;
 import java.io.IOException;
-import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -39,7 +38,9 @@ final class SegmentPreallocator {
     /** No further step is due until an appender asks for one. */
     private static final long DONE = Long.MAX_VALUE;
 
-    private final SegmentedLog log;
+    private final LogState log;
+    private final LogDirectory directory;
+    private final LogContext context;
     private final ReentrantLock lock;
     private final Condition changed;
     private final Consumer<Throwable> fence;
@@ -74,8 +75,16 @@ final class SegmentPreallocator {
      * @param changed signalled when an append that waits for space should try again
      * @param fence called when preparing fails for any reason other than a full disk
      */
-    SegmentPreallocator(SegmentedLog log, ReentrantLock lock, Condition changed, Consumer<Throwable> fence) {
+    SegmentPreallocator(
+            LogContext context,
+            LogState log,
+            LogDirectory directory,
+            ReentrantLock lock,
+            Condition changed,
+            Consumer<Throwable> fence) {
         this.log = log;
+        this.directory = directory;
+        this.context = context;
         this.lock = lock;
         this.changed = changed;
         this.fence = fence;
@@ -127,14 +136,14 @@ final class SegmentPreallocator {
      */
     void requireSpaceToCome() {
         if (full != null) {
-            throw log.context().diskFull(log.ref(), full);
+            throw context.diskFull(log.ref(), full);
         }
     }
 
     /** Starts a step in the background. */
     void request() {
         if (requests.getAndIncrement() == 0) {
-            log.context().background().execute(this::run);
+            context.background().execute(this::run);
         }
     }
 
@@ -143,7 +152,7 @@ final class SegmentPreallocator {
         long resumeNanos = step();
         if (!requests.compareAndSet(seen, 0)) {
             requests.set(1);
-            log.context().background().execute(this::run);
+            context.background().execute(this::run);
         } else if (resumeNanos == 0) {
             request();
         } else if (resumeNanos != DONE && resumeScheduled.compareAndSet(false, true)) {
@@ -151,7 +160,7 @@ final class SegmentPreallocator {
                 resumeScheduled.set(false);
                 request();
             };
-            log.context().background().schedule(resume, resumeNanos);
+            context.background().schedule(resume, resumeNanos);
         }
     }
 
@@ -163,7 +172,7 @@ final class SegmentPreallocator {
                 return DONE;
             }
             long[] resumeNanos = {DONE};
-            log.inPlace(() -> resumeNanos[0] = prepare(demand()));
+            directory.inPlace(() -> resumeNanos[0] = prepare(demand()));
             return resumeNanos[0];
         } catch (NoSpaceException e) {
             lock.lock();
@@ -256,7 +265,7 @@ final class SegmentPreallocator {
     }
 
     private long limit() {
-        return LogSegment.limit(log.spec().options());
+        return SegmentFile.limit(log.spec().options());
     }
 
     private static long ahead(long position, long max) {
@@ -351,12 +360,12 @@ final class SegmentPreallocator {
     }
 
     private PreparedSegment createNext() throws IOException {
-        Path path = log.paths().next();
-        if (log.files().exists(path)) {
-            log.files().delete(path); // Left by an earlier start; never holds a frame.
+        Path path = directory.paths().next();
+        if (directory.files().exists(path)) {
+            directory.files().delete(path); // Left by an earlier start; never holds a frame.
         }
-        StoreFile file = log.files().open(path, FileLayer.Mode.CREATE_NEW);
-        return new PreparedSegment(path, file, new SegmentSpace(log.files(), path, 0));
+        StoreFile file = directory.files().open(path, FileLayer.Mode.CREATE_NEW);
+        return new PreparedSegment(path, file, new SegmentSpace(directory.files(), path, 0));
     }
 
     private void extendNext(SegmentSpace space, long end) throws IOException {
@@ -390,105 +399,4 @@ final class SegmentPreallocator {
         }
         begun = null;
     }
-
-    /**
-     * The space of one segment file that frames may be written to, extended through a descriptor of its own.
-     * <p>Any thread may call {@link #readyEnd}; only the background task calls the rest. Frames are written below the ready end and zeros at
-     * or above it, so that zeros never overwrite a frame.
-     * <p>A crash leaves allocated zeros behind the last frame. An exception leaves the ready end where it was. Positions in bytes.
-     */
-    static final class SegmentSpace {
-        /** Zeros to write from; the largest piece written at once into a file that takes frames. */
-        private static final MemorySegment ZEROS =
-                Arena.global().allocate(1 << 20, 4096).asReadOnly();
-
-        private final FileLayer files;
-        private volatile Path path;
-        private volatile long readyEnd;
-        private long allocatedEnd;
-        private @Nullable StoreFile file;
-        private boolean closed;
-
-        SegmentSpace(FileLayer files, Path path, long readyEnd) {
-            this.files = files;
-            this.path = path;
-            this.readyEnd = readyEnd;
-            this.allocatedEnd = readyEnd;
-        }
-
-        long readyEnd() {
-            return readyEnd;
-        }
-
-        long allocatedEnd() {
-            return allocatedEnd;
-        }
-
-        void renamed(Path newPath) {
-            path = newPath;
-        }
-
-        void allocateTo(long end) throws IOException {
-            if (end > allocatedEnd) {
-                open().allocate(allocatedEnd, end - allocatedEnd);
-                allocatedEnd = end;
-            }
-        }
-
-        /** Makes all allocated space ready without writing zeros, which is enough when no writer waits for an fsync. */
-        void useAllocated() {
-            readyEnd = Math.max(readyEnd, allocatedEnd);
-        }
-
-        /**
-         * Fills allocated space with zeros and syncs them, so that later fsyncs of frames there have no metadata to commit.
-         *
-         * @param stepBytes writes at most this much
-         */
-        void zeroTo(long end, long stepBytes) throws IOException {
-            long from = readyEnd;
-            long to = Math.min(Math.min(end, allocatedEnd), from + stepBytes);
-            if (to <= from) {
-                return;
-            }
-            StoreFile opened = open();
-            writeZeros(opened, from, to);
-            opened.syncData();
-            readyEnd = to;
-        }
-
-        static void writeZeros(StoreFile file, long from, long to) throws IOException {
-            for (long at = from; at < to; at += ZEROS.byteSize()) {
-                file.write(ZEROS.asSlice(0, Math.min(ZEROS.byteSize(), to - at)), at);
-            }
-        }
-
-        private StoreFile open() throws IOException {
-            StoreFile opened = file;
-            if (opened == null) {
-                if (closed) {
-                    throw new IOException("segment space is closed");
-                }
-                opened = files.open(path, FileLayer.Mode.READ_WRITE);
-                file = opened;
-            }
-            return opened;
-        }
-
-        void close() throws IOException {
-            closed = true;
-            StoreFile opened = file;
-            file = null;
-            if (opened != null) {
-                opened.close();
-            }
-        }
-    }
-
-    /**
-     * The next segment's file under its temporary name: allocated, but without a header.
-     *
-     * @param file the descriptor that frames will be written through
-     */
-    record PreparedSegment(Path path, StoreFile file, SegmentSpace space) {}
 }

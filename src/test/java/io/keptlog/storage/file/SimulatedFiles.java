@@ -2,7 +2,6 @@
 package io.keptlog.storage.file;
 
 import io.keptlog.storage.file.FileLayer.StoreFile;
-import io.keptlog.storage.file.Libc.Errno;
 import io.keptlog.storage.file.SimulatedNames.Directory;
 import io.keptlog.storage.file.SimulatedNames.Node;
 import io.keptlog.storage.file.SimulatedNames.Step;

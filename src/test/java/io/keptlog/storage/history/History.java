@@ -9,7 +9,7 @@ import io.keptlog.storage.StoreNode;
 import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
 import io.keptlog.storage.file.SimulatedFiles;
 import io.keptlog.storage.file.SimulatedFiles.Call;
-import io.keptlog.storage.log.LogManager.LogSettings;
+import io.keptlog.storage.log.LogSettings;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Instant;

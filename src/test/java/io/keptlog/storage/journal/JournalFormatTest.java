@@ -7,7 +7,6 @@ import io.keptlog.storage.file.FileLayer.Mode;
 import io.keptlog.storage.file.FileLayer.StoreFile;
 import io.keptlog.storage.file.SimulatedFiles;
 import io.keptlog.storage.journal.JournalFile.Frame;
-import io.keptlog.storage.journal.JournalFile.JournalLayout;
 import io.keptlog.storage.journal.JournalRecovery.LoadedJournal;
 import io.keptlog.storage.journal.JournalRecovery.LoadedJournal.Condition;
 import java.io.IOException;

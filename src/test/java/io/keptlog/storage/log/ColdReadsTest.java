@@ -11,7 +11,6 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.Mode;
 import io.keptlog.storage.file.FileLayer.StoreFile;
-import io.keptlog.storage.log.LogSegment.Mapping;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.file.Files;

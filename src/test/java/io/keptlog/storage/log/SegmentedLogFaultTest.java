@@ -28,7 +28,6 @@ import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.file.InterceptedFiles.Call;
 import io.keptlog.storage.file.InterceptedFiles.Event;
-import io.keptlog.storage.log.LogManager.LogSettings;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.foreign.MemorySegment;

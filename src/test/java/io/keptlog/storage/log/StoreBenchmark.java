@@ -10,7 +10,6 @@ import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.StoreNode;
 import io.keptlog.storage.TestBatches;
 import io.keptlog.storage.file.PosixFiles;
-import io.keptlog.storage.log.LogContext.FrameBuffers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -10,7 +10,6 @@ import io.keptlog.domain.DiskProbeResult.SyncLatency;
 import io.keptlog.domain.DiskProbeResult.Verdict;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.SimulatedFiles;
-import io.keptlog.storage.tools.DiskProbe.Mount;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.storage.journal;
+
+import io.keptlog.domain.ConsumerKey;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Limits;
+import io.keptlog.storage.OffsetStore.ConsumerOffset;
+import io.keptlog.storage.journal.OffsetRecord.Incarnation;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Gatherers;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The stored offsets in memory. Reads take no lock; changes are made under the journal's lock, or before the journal starts. */
+final class OffsetTable {
+    /** Stored offsets of the whole server; fewer if they would take more than an eighth of the heap. */
+    private static final int CONSUMER_OFFSETS_MAX = 2_000_000;
+    /** Approximate heap that one stored offset takes. */
+    private static final int CONSUMER_OFFSET_BYTES = 100;
+    /** For each character of the consumer's name, which is also stored in each snapshot. */
+    private static final int CONSUMER_NAME_CHAR_BYTES = 5;
+
+    private final Map<Incarnation, Map<ConsumerKey, ConsumerOffset>> stored = new ConcurrentHashMap<>();
+    /** Offsets lowered by a recovery, with their values before it. */
+    private final Map<Incarnation, Map<ConsumerKey, Long>> takenBack = new ConcurrentHashMap<>();
+
+    private final AtomicLong usedBytes = new AtomicLong();
+    private final long maxBytes;
+
+    /**
+     * @param heapBytes maximum size of the heap; offsets may use an eighth of it
+     */
+    OffsetTable(long heapBytes) {
+        maxBytes = Math.min((long) CONSUMER_OFFSETS_MAX * CONSUMER_OFFSET_BYTES, heapBytes / 8);
+    }
+
+    private static long bytes(ConsumerOffset stored) {
+        String name = stored.consumer().name();
+        return CONSUMER_OFFSET_BYTES + (name == null ? 0 : (long) CONSUMER_NAME_CHAR_BYTES * name.length());
+    }
+
+    @Nullable
+    ConsumerOffset get(Incarnation incarnation, ConsumerKey consumer) {
+        return stored.getOrDefault(incarnation, Map.of()).get(consumer);
+    }
+
+    @Nullable
+    Long takenBack(Incarnation incarnation, ConsumerKey consumer) {
+        return takenBack.getOrDefault(incarnation, Map.of()).get(consumer);
+    }
+
+    private void endTakenBack(OffsetRecord record) {
+        Map<ConsumerKey, Long> offsets = takenBack.get(record.incarnation());
+        if (offsets != null) {
+            offsets.remove(record.consumer());
+        }
+    }
+
+    /** Sorted, so that the result does not depend on hash order. */
+    List<ConsumerOffset> list(Incarnation incarnation) {
+        return stored.getOrDefault(incarnation, Map.of()).values().stream()
+                .sorted(Comparator.comparing((ConsumerOffset o) -> o.consumer().kind())
+                        .thenComparing(o -> o.consumer().id(), Integer::compareUnsigned))
+                .toList();
+    }
+
+    /**
+     * Checks the limits for a new offset; an existing one can always be changed. Offsets beyond the limits, from an earlier version or a
+     * larger heap, are kept.
+     *
+     * @throws KeptlogException SERVER_BUSY when a limit is reached
+     */
+    void requireRoom(Incarnation incarnation, ConsumerKey consumer) {
+        Map<ConsumerKey, ConsumerOffset> offsets = stored.getOrDefault(incarnation, Map.of());
+        if (offsets.containsKey(consumer)) {
+            return;
+        }
+        if (offsets.size() >= Limits.CONSUMER_OFFSETS_PER_PARTITION_MAX) {
+            throw new KeptlogException(
+                    ErrorCode.SERVER_BUSY,
+                    "A partition keeps the offsets of at most " + Limits.CONSUMER_OFFSETS_PER_PARTITION_MAX
+                            + " consumers; delete some.");
+        }
+        if (usedBytes.get() + CONSUMER_OFFSET_BYTES > maxBytes) {
+            throw new KeptlogException(
+                    ErrorCode.SERVER_BUSY, "The server has no memory for the offsets of more consumers; delete some.");
+        }
+    }
+
+    boolean knows(Incarnation incarnation) {
+        return stored.containsKey(incarnation);
+    }
+
+    void apply(OffsetRecord record) {
+        switch (record.type()) {
+            case STORE -> {
+                endTakenBack(record);
+                Map<ConsumerKey, ConsumerOffset> offsets =
+                        stored.computeIfAbsent(record.incarnation(), incarnation -> new ConcurrentHashMap<>());
+                ConsumerOffset before = offsets.get(record.consumer());
+                ConsumerOffset now = new ConsumerOffset(record.consumer(), record.offset()).replacing(before);
+                offsets.put(record.consumer(), now);
+                usedBytes.addAndGet(bytes(now) - (before == null ? 0 : bytes(before)));
+            }
+            case DELETE -> {
+                endTakenBack(record);
+                Map<ConsumerKey, ConsumerOffset> offsets = stored.get(record.incarnation());
+                ConsumerOffset before = offsets == null ? null : offsets.remove(record.consumer());
+                if (before != null) {
+                    usedBytes.addAndGet(-bytes(before));
+                }
+            }
+            case TAKEN_BACK -> takenBack
+                    .computeIfAbsent(record.incarnation(), incarnation -> new ConcurrentHashMap<>())
+                    .put(record.consumer(), record.offset());
+            case FORGET -> {
+                takenBack.remove(record.incarnation());
+                Map<ConsumerKey, ConsumerOffset> offsets = stored.remove(record.incarnation());
+                if (offsets != null) {
+                    usedBytes.addAndGet(-offsets.values().stream()
+                            .mapToLong(OffsetTable::bytes)
+                            .sum());
+                }
+            }
+        }
+    }
+
+    /** All offsets in parts of limited size. Concurrent changes may be included or not, because replaying them twice does no harm. */
+    Stream<byte[]> snapshot() {
+        Stream<OffsetRecord> offsets = stored.entrySet().stream()
+                .flatMap(partition -> partition.getValue().values().stream()
+                        .map(o -> OffsetRecord.store(partition.getKey(), o.consumer(), o.offset())));
+        Stream<OffsetRecord> before = takenBack.entrySet().stream()
+                .flatMap(partition -> partition.getValue().entrySet().stream()
+                        .map(o -> OffsetRecord.takenBack(partition.getKey(), o.getKey(), o.getValue())));
+        return Stream.concat(offsets, before)
+                .gather(Gatherers.windowFixed(Journal.JOURNAL_SNAPSHOT_PART_BYTES / OffsetRecord.BYTES))
+                .map(OffsetRecord::encode);
+    }
+}

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.storage.log.format;
+
+import io.keptlog.storage.PartitionLog.SealedSegment;
+import io.keptlog.storage.frame.FrameChain;
+
+/**
+ * The bounds of a segment, known without reading its frames. Stored in the index file.
+ *
+ * @param endPosition byte after the last frame
+ * @param firstAppendTimeMicros append time of the first frame, 0 when there is none
+ * @param end the point after the last frame
+ */
+public record SegmentSummary(long baseOffset, long endPosition, long firstAppendTimeMicros, FrameChain end) {
+    public SegmentSummary {
+        boolean empty = endPosition == SegmentHeader.FIRST_FRAME_POSITION;
+        if (baseOffset < 0
+                || endPosition < SegmentHeader.FIRST_FRAME_POSITION
+                || end.endOffset() < baseOffset
+                || empty != (end.endOffset() == baseOffset)) {
+            throw new IllegalArgumentException("impossible segment: base offset " + baseOffset + ", end offset "
+                    + end.endOffset() + ", end position " + endPosition);
+        }
+    }
+
+    public long endOffset() {
+        return end.endOffset();
+    }
+
+    public SealedSegment forRetention() {
+        return new SealedSegment(
+                baseOffset, endOffset(), endPosition - SegmentHeader.FIRST_FRAME_POSITION, end.lastAppendTimeMicros());
+    }
+}

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.storage.log.recovery;
+
+import io.keptlog.storage.frame.FrameHeader;
+import io.keptlog.storage.log.format.EpochHistory;
+import io.keptlog.storage.log.format.FrameVisitor;
+import io.keptlog.storage.log.format.OffsetIndex;
+import java.lang.foreign.MemorySegment;
+
+/** Collects the index, the epochs and the time of the first frame during a scan. Used by one thread. */
+final class SegmentTally implements FrameVisitor {
+    final OffsetIndex index;
+    EpochHistory epochs;
+    long firstAppendTimeMicros;
+    /** Whether a frame carries a producer. */
+    boolean producerSeen;
+
+    SegmentTally(OffsetIndex index, EpochHistory epochs, long firstAppendTimeMicros) {
+        this.index = index;
+        this.epochs = epochs;
+        this.firstAppendTimeMicros = firstAppendTimeMicros;
+    }
+
+    @Override
+    public void frame(FrameHeader header, int headerCrc, long position, MemorySegment bytes) {
+        index.note(header.baseOffset(), position, header.appendTimeMicros());
+        epochs = epochs.with(header.epoch(), header.baseOffset());
+        if (firstAppendTimeMicros == 0) {
+            firstAppendTimeMicros = header.appendTimeMicros();
+        }
+        producerSeen |= header.producer() != null;
+    }
+}
