@@ -108,6 +108,8 @@ class AdmissionTest {
         holding(REQUESTS, "/echo-body", 2, RawSocket.ROOT, answers -> {
             assertThat(answers).extracting(Reply::status).containsOnly(100);
             refused(RawSocket.get(port, "/users/me"), 429, "too_many_requests");
+            RawSocket.send(port, "POST", "/streams/s/topics/t/messages/deferred?auto_commit=true", "", RawSocket.ROOT)
+                    .refused(429, 90, "too_many_requests");
             assertThat(RawSocket.send(port, "GET", "/ping", "").status())
                     .as("without a login")
                     .isEqualTo(200);

@@ -83,7 +83,7 @@ class ErrorAdvice {
                     RequestId.ensure(response),
                     e);
         }
-        ErrorWriter.write(response, error);
+        ErrorWriter.write(request, response, error);
     }
 
     /** Jackson wraps what a reply's stream throws. */
@@ -284,7 +284,7 @@ class ErrorAdvice {
                     && given >= 400) {
                 status = given;
             }
-            ErrorWriter.write(response, ofStatus(status));
+            ErrorWriter.write(request, response, ofStatus(status));
         }
     }
 
@@ -304,6 +304,7 @@ class ErrorAdvice {
                     && protocol.isPaused();
             try {
                 ErrorWriter.write(
+                        request,
                         response,
                         isStopping
                                 ? KeptlogException.retryable(

@@ -23,7 +23,7 @@ public final class ErrorWriter {
     static void refuse(HttpServletRequest request, HttpServletResponse response, KeptlogException error)
             throws IOException {
         RequestId.echo(request, response);
-        write(response, error);
+        write(request, response, error);
     }
 
     /** Apache Iggy answers most of its errors with 400. A code that Iggy does not have uses its HTTP status as the id. */
@@ -46,7 +46,8 @@ public final class ErrorWriter {
     }
 
     /** Replaces the whole reply, whatever the request accepts. Does nothing when a part of the reply has already been sent. */
-    static void write(HttpServletResponse response, KeptlogException error) throws IOException {
+    static void write(HttpServletRequest request, HttpServletResponse response, KeptlogException error)
+            throws IOException {
         if (response.isCommitted()) {
             return;
         }
@@ -61,16 +62,43 @@ public final class ErrorWriter {
         if (error.retryAfterSeconds() > 0) {
             response.setHeader(HttpHeaders.RETRY_AFTER, Integer.toString(error.retryAfterSeconds()));
         }
-        byte[] body = toJson(error);
+        byte[] body = toJson(
+                error,
+                isDeferredPoll(request)
+                        ? deferredPollId(error.code())
+                        : error.code().id());
         response.setContentLength(body.length);
         response.getOutputStream().write(body);
         response.flushBuffer();
     }
 
+    /** A request that Tomcat could not parse has no path. */
+    private static boolean isDeferredPoll(HttpServletRequest request) {
+        String path = request.getRequestURI();
+        return path != null && path.endsWith("/messages" + MessageRequests.DEFERRED);
+    }
+
+    /**
+     * Iggy's client repeats a deferred poll only for the ids 58 and 90. After a 429 with another id it cannot tell whether the poll has stored
+     * an offset, and blocks the partition.
+     */
+    private static int deferredPollId(ErrorCode code) {
+        if (code.id() == 503) {
+            return ErrorCode.TRANSIENT_NOT_ACCEPTED.id();
+        }
+        return code.id() == 429 && code != ErrorCode.TOO_MANY_LOGIN_ATTEMPTS
+                ? ErrorCode.DEFERRED_POLL_CAPACITY_EXCEEDED.id()
+                : code.id();
+    }
+
     /** The body of the error response. */
     public static byte[] toJson(KeptlogException error) {
+        return toJson(error, error.code().id());
+    }
+
+    private static byte[] toJson(KeptlogException error, int id) {
         var body = new LinkedHashMap<String, @Nullable Object>();
-        body.put("id", error.code().id());
+        body.put("id", id);
         body.put("code", error.code().code());
         body.put("reason", error.reason());
         body.put("field", error.field());
