@@ -54,6 +54,8 @@ public enum ErrorCode {
     PARTITION_RESIZE_DISABLED(2023),
     PARTITION_NOT_FOUND(3007),
     CONSUMER_OFFSET_NOT_FOUND(3021),
+    /** The partition keeps the offsets of as many consumers as it may; nothing was stored. */
+    TOO_MANY_CONSUMER_OFFSETS(3024),
     SEGMENT_NOT_FOUND(4000),
     INVALID_MESSAGES_COUNT(4009),
     TOO_BIG_USER_HEADERS(4017),

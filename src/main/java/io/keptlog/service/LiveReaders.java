@@ -133,6 +133,7 @@ public final class LiveReaders {
         boolean opened = false;
         try {
             PollService.Place place = polls.place(request);
+            polls.requireOwnOffset(request, place);
             long start = polls.startOffset(request, place);
             Gap lost = polls.takenBack(request, place, start);
             if (lost == null && resumed) {

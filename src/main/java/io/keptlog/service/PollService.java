@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Poll: finds the start, reads, and stores the consumer's offset if the request asks for it (auto-commit). Takes no lock of the append path.
- * Auto-committed offsets are written in the order of the polls, but the poll neither waits for them nor fails because of them.
+ * Auto-committed offsets are written in the order of the polls, but the poll does not wait for them, and fails only if this consumer cannot have an offset at all.
  */
 public final class PollService {
     private static final Logger LOG = LoggerFactory.getLogger(PollService.class);
@@ -196,7 +196,12 @@ public final class PollService {
                 : place.log().read(from, count, request.maxBytes(), request.visibility());
         Gap gap = takenBack != null ? takenBack : missed(request, slice);
         if (request.autoCommit() && slice.count() > 0 && request.isSatisfiedBy(slice, gap)) {
-            commit(place, request.consumer(), slice.nextOffset() - 1);
+            try {
+                commit(place, request.consumer(), slice.nextOffset() - 1);
+            } catch (RuntimeException e) {
+                slice.close();
+                throw e;
+            }
         }
         observer.polled(slice.count());
         return new Polled(
@@ -261,6 +266,13 @@ public final class PollService {
                 : place.log().cutSince(request.epoch(), from);
     }
 
+    /** Refuses a reader that would store its offset over that of another name, before it has read anything. */
+    void requireOwnOffset(PollRequest request, Place place) {
+        if (request.autoCommit() && request.consumer().name() != null) {
+            var unused = offsets.get(place.partition(), request.consumer());
+        }
+    }
+
     private void commit(Place place, ConsumerKey consumer, long offset) {
         try {
             offsets.store(place.partition(), consumer, offset);
@@ -269,6 +281,10 @@ public final class PollService {
                     .begin(offsets.syncTarget(place.partition()));
         } catch (KeptlogException e) {
             observer.autoCommitFailed();
+            if (e.code() == ErrorCode.INVALID_IDENTIFIER || e.code() == ErrorCode.TOO_MANY_CONSUMER_OFFSETS) {
+                // No later poll would store the offset either.
+                throw e;
+            }
             LOG.debug(
                     "Auto-commit failed: partition={} offset={}: {}",
                     place.partition().ref(),

@@ -14,14 +14,17 @@ import org.jspecify.annotations.Nullable;
  * that know no names thus delete the offset and then store it.
  */
 public final class ConsumerNameWords {
+    /** Stands for a NUL character, because zeros are the padding. UTF-8 never uses this byte. */
+    private static final byte NUL = (byte) 0xFF;
+
     private ConsumerNameWords() {}
 
-    /** The name in UTF-8, padded with zeros, eight bytes to a word. Empty if there is no name, or one with a NUL character. */
+    /** The name in UTF-8, padded with zeros, eight bytes to a word. Empty if there is no name. */
     public static long[] of(@Nullable String name) {
-        if (name == null || name.indexOf('\0') >= 0) {
+        if (name == null) {
             return new long[0];
         }
-        byte[] text = name.getBytes(StandardCharsets.UTF_8);
+        byte[] text = replace(name.getBytes(StandardCharsets.UTF_8), (byte) 0, NUL);
         var words = new long[(text.length + Long.BYTES - 1) / Long.BYTES];
         ByteBuffer.wrap(Arrays.copyOf(text, words.length * Long.BYTES))
                 .order(ByteOrder.LITTLE_ENDIAN)
@@ -37,8 +40,19 @@ public final class ConsumerNameWords {
         }
         ByteBuffer text = ByteBuffer.allocate(words.size() * Long.BYTES).order(ByteOrder.LITTLE_ENDIAN);
         words.forEach(text::putLong);
-        String padded = new String(text.array(), StandardCharsets.UTF_8);
-        int end = padded.indexOf('\0');
-        return end < 0 ? padded : padded.substring(0, end);
+        int end = 0;
+        while (end < text.capacity() && text.get(end) != 0) {
+            end++;
+        }
+        return new String(replace(text.array(), NUL, (byte) 0), 0, end, StandardCharsets.UTF_8);
+    }
+
+    private static byte[] replace(byte[] text, byte from, byte to) {
+        for (int i = 0; i < text.length; i++) {
+            if (text[i] == from) {
+                text[i] = to;
+            }
+        }
+        return text;
     }
 }

@@ -11,13 +11,14 @@ import org.jspecify.annotations.Nullable;
 /**
  * Consumer offsets. They belong to one incarnation of a partition: a partition that is created again under the same number starts without
  * any. Writes for one consumer are applied in call order; each returns the record number to wait for on {@link #syncTarget}.
+ * Reading, storing and deleting throw INVALID_IDENTIFIER for the offset of another name ({@link ConsumerKey#requireOwnerOf}).
  */
 public interface OffsetStore extends AutoCloseable {
     OptionalLong get(PartitionSpec partition, ConsumerKey consumer);
 
     /**
      * @return the record number to wait for with {@code syncTarget(partition).await…}
-     * @throws io.keptlog.domain.KeptlogException OFFSETS_FENCED, NO_SPACE, SERVER_BUSY (too many consumers): the offset was not stored
+     * @throws io.keptlog.domain.KeptlogException OFFSETS_FENCED, NO_SPACE, TOO_MANY_CONSUMER_OFFSETS, SERVER_BUSY: the offset was not stored
      */
     long store(PartitionSpec partition, ConsumerKey consumer, long offset);
 

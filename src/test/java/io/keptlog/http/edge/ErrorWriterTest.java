@@ -4,10 +4,16 @@ package io.keptlog.http.edge;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import java.io.IOException;
 import java.util.Arrays;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.springframework.mock.web.MockHttpServletRequest;
+import org.springframework.mock.web.MockHttpServletResponse;
 
 /** Each code of the contract with its number and its status. */
 class ErrorWriterTest {
@@ -26,7 +32,7 @@ class ErrorWriterTest {
             400: 4042 invalid_option_value, 4043 options_block_too_large, 4100 invalid_offset
             400: 5 feature_unavailable, 80 invalid_size_bytes, 87 history_unavailable, 2018 invalid_replication_factor
             400: 2023 partition_resize_disabled, 4103 option_not_updatable, 4104 option_not_resettable, 4105 read_only_option
-            400: 5004 consumer_group_name_already_exists, 5005 invalid_consumer_group_name, 400 bad_request
+            400: 3024 too_many_consumer_offsets, 5004 consumer_group_name_already_exists, 5005 invalid_consumer_group_name, 400 bad_request
             401: 40 unauthenticated, 77 access_token_missing, 53 invalid_personal_access_token
             403: 41 unauthorized
             404: 20 resource_not_found, 100 client_not_found, 1009 stream_id_not_found, 2010 topic_id_not_found
@@ -64,5 +70,30 @@ class ErrorWriterTest {
                     .add(code.id() + " " + code.code());
         }
         assertThat(actual).isEqualTo(expected);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "messages/deferred, NOT_PRIMARY, 503, 58",
+        "messages/deferred, QUORUM_UNAVAILABLE, 503, 58",
+        "messages/deferred, SHUTTING_DOWN, 503, 58",
+        "messages/deferred, SERVER_BUSY, 503, 58",
+        "messages/deferred, DEFERRED_POLL_CAPACITY_EXCEEDED, 503, 90",
+        "messages/deferred, TOO_MANY_REQUESTS, 429, 90",
+        "messages/deferred, TOO_MANY_LOGIN_ATTEMPTS, 429, 429",
+        "messages/deferred, TRANSIENT_NOT_COMMITTED, 503, 57",
+        "messages/deferred, PARTITION_DAMAGED, 500, 500",
+        "messages, NOT_PRIMARY, 503, 503",
+        "messages, TOO_MANY_REQUESTS, 429, 429"
+    })
+    void aDeferredPollThatMayBeRepeatedGetsAnIdThatIggysClientRepeats(String path, ErrorCode code, int status, int id)
+            throws IOException {
+        var response = new MockHttpServletResponse();
+        ErrorWriter.refuse(
+                new MockHttpServletRequest("POST", "/streams/s/topics/t/" + path),
+                response,
+                new KeptlogException(code, "Refused."));
+        assertThat(response.getStatus()).isEqualTo(status);
+        assertThat(response.getContentAsString()).startsWith("{\"id\":" + id + ",\"code\":\"" + code.code() + "\"");
     }
 }
