@@ -24,7 +24,7 @@ import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.frame.FrameChain;
-import io.keptlog.storage.frame.ProducerStates;
+import io.keptlog.storage.producer.ProducerStates;
 import java.nio.charset.StandardCharsets;
 import java.time.InstantSource;
 import java.util.List;

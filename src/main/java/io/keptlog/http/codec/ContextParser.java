@@ -6,7 +6,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.PartitionContext;
-import io.keptlog.http.codec.JsonScanner.Place;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 

@@ -10,7 +10,6 @@ import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionContext;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.HeaderKind;
-import io.keptlog.http.codec.JsonScanner.Place;
 import io.keptlog.http.codec.MessageIds.RandomIds;
 import io.keptlog.service.ProduceService.Partitioning;
 import java.nio.ByteBuffer;

@@ -5,7 +5,6 @@ import io.keptlog.access.AccessControl;
 import io.keptlog.access.Authenticator;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.http.edge.HttpProtocol.UnreadBody;
 import jakarta.servlet.FilterChain;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpServletRequest;

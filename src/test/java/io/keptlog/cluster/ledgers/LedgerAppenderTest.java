@@ -21,7 +21,7 @@ import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.SyncTarget;
 import io.keptlog.storage.frame.FrameChain;
-import io.keptlog.storage.frame.ProducerStates;
+import io.keptlog.storage.producer.ProducerStates;
 import io.keptlog.system.harness.Await;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;

@@ -15,7 +15,6 @@ import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.domain.message.Slice.RecordRun;
 import io.keptlog.http.codec.ProduceCodec.ProduceBody;
-import io.keptlog.http.codec.ReplyBuffer.Decimal;
 import io.keptlog.service.PollService.Polled;
 import io.keptlog.service.Refusal;
 import java.io.ByteArrayInputStream;

@@ -4,7 +4,6 @@ package io.keptlog.http.edge;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.keptlog.http.edge.HttpProtocol.UnreadBody;
 import io.keptlog.system.harness.TestKeys;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
 import java.io.IOException;

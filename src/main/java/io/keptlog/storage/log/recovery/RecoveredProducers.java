@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.log.recovery;
 
-import io.keptlog.storage.frame.ProducerStates;
+import io.keptlog.storage.producer.ProducerStates;
 
 /**
  * The state of a log's producers after recovery.

@@ -12,7 +12,7 @@ import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.SimulatedFiles;
 import io.keptlog.storage.frame.FrameChain;
-import io.keptlog.storage.frame.ProducerStates;
+import io.keptlog.storage.producer.ProducerStates;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;

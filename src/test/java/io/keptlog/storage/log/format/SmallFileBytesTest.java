@@ -10,7 +10,7 @@ import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.SimulatedFiles;
 import io.keptlog.storage.frame.FrameChain;
-import io.keptlog.storage.frame.ProducerStates;
+import io.keptlog.storage.producer.ProducerStates;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.keptlog.storage.frame;
+package io.keptlog.storage.producer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
-import io.keptlog.storage.frame.ProducerStates.ProducerCodec;
-import io.keptlog.storage.frame.ProducerStates.ProducerVerdict;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.storage.producer;
+
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.message.MessageBatch.ProducerStamp;
+import io.keptlog.storage.frame.FrameHeader;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The state of one partition's idempotent producers, which recognises batches that are sent again. It depends only on the batches in the log
+ * and their order, so it can be restored from the log, or from a snapshot and the frames after it.
+ * <p>Not thread-safe: call it under the lock that orders the partition's appends. It changes only by {@link #applied}, after a successful
+ * write, so a batch whose write failed is new when it is sent again.
+ * <p>Forgets producers that have not appended for {@link #PRODUCER_EXPIRY_SECONDS}, and the least recent ones when there are more than
+ * {@link #PRODUCERS_PER_PARTITION_MAX}.
+ */
+public final class ProducerStates {
+    /** Producers that a partition remembers, about 1.5 MB; those that have not appended for the longest time are forgotten first. */
+    static final int PRODUCERS_PER_PARTITION_MAX = 4_096;
+    /** A producer that has not appended for a week is forgotten: no client retries for that long. */
+    static final int PRODUCER_EXPIRY_SECONDS = 7 * 24 * 3_600;
+
+    private static final long EXPIRY_MICROS = TimeUnit.SECONDS.toMicros(PRODUCER_EXPIRY_SECONDS);
+
+    /** By producer ID, in the order of their last appends. */
+    private final Map<Long, ProducerState> states = new LinkedHashMap<>();
+
+    /** No producer has written. */
+    public ProducerStates() {}
+
+    /** @param copy what {@link #list} returned */
+    public ProducerStates(List<ProducerState> copy) {
+        for (ProducerState one : copy) {
+            states.put(one.producerId(), one);
+        }
+        if (states.size() != copy.size() || copy.size() > PRODUCERS_PER_PARTITION_MAX) {
+            throw new IllegalArgumentException(copy.size() + " producers, of which " + states.size() + " differ");
+        }
+    }
+
+    /**
+     * Decides what to do with a batch. An unknown producer, or one with a newer epoch, may start at any sequence number.
+     *
+     * @param nowMicros append time that the batch would get
+     * @throws KeptlogException SEQUENCE_GAP, PRODUCER_FENCED: the batch must not be appended
+     */
+    public ProducerVerdict decide(ProducerStamp stamp, int count, long nowMicros) {
+        ProducerState known = states.get(stamp.producerId());
+        if (known == null || expired(known, nowMicros)) {
+            return ProducerVerdict.NEW;
+        }
+        int age = Integer.compareUnsigned(stamp.epoch(), known.epoch());
+        if (age < 0) {
+            throw fenced(stamp, known);
+        }
+        return age > 0 ? ProducerVerdict.NEW : known.decide(stamp.sequence(), count);
+    }
+
+    /** Call this for every frame of the log, in order. Frames without a producer change nothing. */
+    public void applied(FrameHeader frame) {
+        if (frame.producer() != null) {
+            applied(frame.producer(), frame.count(), frame.baseOffset(), frame.epoch(), frame.appendTimeMicros());
+        }
+    }
+
+    /**
+     * Adds a batch that is in the log. If it does not continue the known sequence numbers, the earlier ones are forgotten.
+     *
+     * @param epoch the log's epoch when the batch was written
+     */
+    public void applied(ProducerStamp stamp, int count, long baseOffset, long epoch, long appendMicros) {
+        forgetExpired(appendMicros);
+        var run = new StoredRun(stamp.sequence(), stamp.sequence() + count, baseOffset, baseOffset + count, epoch);
+        // Removed and added again, so that the map keeps the order of the last appends.
+        ProducerState before = states.remove(stamp.producerId());
+        ProducerState after = before != null && before.continuedBy(stamp)
+                ? before.with(run, appendMicros)
+                : new ProducerState(stamp.producerId(), stamp.epoch(), List.of(run), appendMicros);
+        states.put(stamp.producerId(), after);
+        if (states.size() > PRODUCERS_PER_PARTITION_MAX) {
+            states.remove(states.keySet().iterator().next());
+        }
+    }
+
+    /** A copy in the order of the last appends. */
+    public List<ProducerState> list() {
+        return new ArrayList<>(states.values());
+    }
+
+    private void forgetExpired(long nowMicros) {
+        var oldest = states.values().iterator();
+        while (oldest.hasNext() && expired(oldest.next(), nowMicros)) {
+            oldest.remove();
+        }
+    }
+
+    private static boolean expired(ProducerState state, long nowMicros) {
+        return nowMicros - state.lastAppendMicros() > EXPIRY_MICROS;
+    }
+
+    private static KeptlogException fenced(ProducerStamp stamp, ProducerState known) {
+        return new KeptlogException(
+                        ErrorCode.PRODUCER_FENCED,
+                        "Epoch " + Integer.toUnsignedString(stamp.epoch()) + " of producer "
+                                + Long.toUnsignedString(stamp.producerId())
+                                + " is outdated, because the producer has already used epoch "
+                                + Integer.toUnsignedString(known.epoch()) + ". Nothing was stored.",
+                        "Keptlog-Producer-Epoch")
+                .with("current_epoch", Integer.toUnsignedLong(known.epoch()));
+    }
+}
