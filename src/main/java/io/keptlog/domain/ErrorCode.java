@@ -102,6 +102,8 @@ public enum ErrorCode {
     // --- errors that only Keptlog has ---
     /** The producer's sequence has a gap; the detail {@code expected_sequence} says where it must continue. */
     SEQUENCE_GAP(409),
+    /** A request that is routed by key has other payloads than those stored under its sequence numbers; nothing was stored. */
+    SEQUENCE_REUSED(409),
     /** The same producer has already written with a newer epoch. */
     PRODUCER_FENCED(409),
     /** The messages would not have got the offset that the client expects; nothing was stored. The detail {@code end_offset} says which is next. */

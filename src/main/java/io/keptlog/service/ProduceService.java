@@ -73,8 +73,10 @@ public final class ProduceService {
     }
 
     /** Appends a batch without waiting for it ({@code ack=none}); on a persisted topic this also requests an fsync. */
-    public void dispatch(Identifier stream, Identifier topic, Partitioning partitioning, MessageBatch batch) {
-        begin(appendAnywhere(stream, topic, partitioning, batch, null, Deadline.in(writeTimeout)));
+    public Content dispatch(Identifier stream, Identifier topic, Partitioning partitioning, MessageBatch batch) {
+        Pending pending = appendAnywhere(stream, topic, partitioning, batch, null, Deadline.in(writeTimeout));
+        begin(pending);
+        return pending.content();
     }
 
     private Pending appendAnywhere(
@@ -112,8 +114,22 @@ public final class ProduceService {
      *
      * @param policy the topic's durability
      * @param level what this request waits for: the policy or more
+     * @param byKey whether a key chose the partition, so that the producer cannot know which of its sequence numbers are used there
      */
-    public record Route(PartitionSpec partition, Durability policy, Durability level) {}
+    public record Route(PartitionSpec partition, Durability policy, Durability level, boolean byKey) {}
+
+    /** How messages with used sequence numbers compare with those that are stored, from best to worst. */
+    public enum Content {
+        /** Also when no sequence number was used before. */
+        SAME,
+        /** The stored messages are deleted or cannot be read. */
+        NOT_COMPARED,
+        DIFFERS;
+
+        Content and(Content other) {
+            return compareTo(other) < 0 ? other : this;
+        }
+    }
 
     /**
      * Chooses the partition of a request.
@@ -134,7 +150,27 @@ public final class ProduceService {
         if (partitioning instanceof Partitioning.PartitionId chosen) {
             partition = CatalogLookup.meant(catalog, partition, chosen.context());
         }
-        return new Route(partition, policy, wanted == null ? policy : policy.atLeast(wanted));
+        return new Route(
+                partition,
+                policy,
+                wanted == null ? policy : policy.atLeast(wanted),
+                partitioning instanceof Partitioning.MessagesKey);
+    }
+
+    /**
+     * What a request would get, without taking a turn among the partitions.
+     *
+     * @param partitionId null if it is the next in turn of several
+     */
+    public record Destination(@Nullable Long partitionId, Durability policy) {}
+
+    public Destination destination(Identifier stream, Identifier topic, Partitioning partitioning) {
+        TopicEntry entry = CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC);
+        boolean open = partitioning instanceof Partitioning.Balanced
+                && entry.partitions().size() > 1;
+        return new Destination(
+                open ? null : Long.valueOf(choose(entry, partitioning)),
+                entry.options().durability());
     }
 
     /**
@@ -163,10 +199,16 @@ public final class ProduceService {
      * @param messages how many of them were not stored before
      * @param bytes their stored size
      */
-    public record Pending(Route route, Appended appended, long messages, long bytes, long startNanos) {
+    public record Pending(Route route, Appended appended, long messages, long bytes, long startNanos, Content content) {
         /** Also counts the earlier batches of the same request, which are acknowledged together with this one. */
         public Pending after(Pending earlier) {
-            return new Pending(route, appended, earlier.messages + messages, earlier.bytes + bytes, startNanos);
+            return new Pending(
+                    route,
+                    appended,
+                    earlier.messages + messages,
+                    earlier.bytes + bytes,
+                    startNanos,
+                    content.and(earlier.content));
         }
 
         public long baseOffset() {
@@ -183,7 +225,7 @@ public final class ProduceService {
      * Appends a batch to the route's partition.
      *
      * @throws KeptlogException PARTITION_NOT_FOUND (this incarnation was deleted or purged), PARTITION_FENCED, NO_SPACE,
-     *     TRANSIENT_NOT_ACCEPTED, SEQUENCE_GAP, PRODUCER_FENCED, OFFSET_MISMATCH, SHUTTING_DOWN: nothing was stored
+     *     TRANSIENT_NOT_ACCEPTED, SEQUENCE_GAP, SEQUENCE_REUSED, PRODUCER_FENCED, OFFSET_MISMATCH, SHUTTING_DOWN: nothing was stored
      */
     public Pending append(Route route, MessageBatch batch) {
         return append(route, batch, Deadline.in(writeTimeout));
@@ -192,12 +234,15 @@ public final class ProduceService {
     private Pending append(Route route, MessageBatch batch, Deadline deadline) {
         long start = System.nanoTime();
         PartitionLog log = openLogs.require(route.partition(), deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED);
-        Appended appended = log.append(batch, deadline);
+        IdempotentAppend.Result result = batch.producer() == null
+                ? new IdempotentAppend.Result(log.append(batch, deadline), Content.SAME)
+                : new IdempotentAppend(log, route, strategies.of(route.policy()), deadline).append(batch);
+        Appended appended = result.appended();
         // An idempotent producer's batch may have been partly stored before: then these are the offsets of the rest.
         int added = appended.duplicate() ? 0 : (int) (appended.endOffset() - appended.baseOffset());
         long addedBytes =
                 added == batch.count() ? batch.bodyLength() : batch.bodyLength() * (long) added / batch.count();
-        return new Pending(route, appended, added, addedBytes, start);
+        return new Pending(route, appended, added, addedBytes, start, result.content());
     }
 
     /** Requests what {@link #await} would wait for, without waiting. */
@@ -230,7 +275,8 @@ public final class ProduceService {
                 evidence,
                 pending.appended().epoch(),
                 pending.appended().syncTarget().persistedEnd(),
-                pending.duplicate());
+                pending.duplicate(),
+                pending.content());
     }
 
     /**
@@ -250,7 +296,8 @@ public final class ProduceService {
             Evidence evidence,
             long epoch,
             long persistedEndOffset,
-            boolean duplicate) {
+            boolean duplicate,
+            Content content) {
         /**
          * The receipt for a request of several batches, made from that of the last one.
          *
@@ -259,7 +306,15 @@ public final class ProduceService {
          */
         public Receipt from(long firstOffset, boolean allDuplicates) {
             return new Receipt(
-                    partition, policy, firstOffset, endOffset, evidence, epoch, persistedEndOffset, allDuplicates);
+                    partition,
+                    policy,
+                    firstOffset,
+                    endOffset,
+                    evidence,
+                    epoch,
+                    persistedEndOffset,
+                    allDuplicates,
+                    content);
         }
     }
 

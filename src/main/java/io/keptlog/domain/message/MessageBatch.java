@@ -5,7 +5,9 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
+import java.math.BigInteger;
 import java.nio.ByteOrder;
+import java.util.Arrays;
 import java.util.Map;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -18,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param bodyLength size of the records without padding
  * @param count messages, at least 1
  * @param bodyCrc CRC32C of the records
- * @param expectedOffset the only offset at which the batch may be stored, or {@link #ANY_OFFSET}
+ * @param expectedOffset the only offset at which the batch may be stored, {@link #ANY_OFFSET} or {@link #ONLY_WHOLE}
  */
 public record MessageBatch(
         byte[] bytes,
@@ -29,6 +31,8 @@ public record MessageBatch(
         @Nullable ProducerStamp producer,
         long expectedOffset) {
     public static final long ANY_OFFSET = -1;
+    /** Any offset, but a batch whose first messages are already stored is refused instead of being cut; see {@link #without}. */
+    public static final long ONLY_WHOLE = -2;
 
     public MessageBatch {
         if (count < 1 || bodyLength < count * (long) RecordLayout.HEADER_BYTES) {
@@ -59,7 +63,7 @@ public record MessageBatch(
     }
 
     public boolean mayBeStoredAt(long offset) {
-        return expectedOffset == ANY_OFFSET || expectedOffset == offset;
+        return expectedOffset == ANY_OFFSET || expectedOffset == ONLY_WHOLE || expectedOffset == offset;
     }
 
     /**
@@ -82,10 +86,42 @@ public record MessageBatch(
      * The batch without its first messages; uses the same array.
      *
      * @param messages at least 1, fewer than {@link #count}
+     * @throws KeptlogException SEQUENCE_GAP with {@code expected_sequence}, if the batch is {@link #ONLY_WHOLE}
      */
     public MessageBatch without(int messages) {
+        if (expectedOffset == ONLY_WHOLE && producer != null) {
+            throw new KeptlogException(
+                            ErrorCode.SEQUENCE_GAP, "The first " + messages + " messages are already stored.")
+                    .with("expected_sequence", new BigInteger(Long.toUnsignedString(producer.sequence() + messages)));
+        }
+        int at = positionOf(messages);
+        int end = bodyOffset + bodyLength;
+        ProducerStamp rest = producer == null ? null : producer.after(messages);
+        long restOffset = expectedOffset == ANY_OFFSET ? ANY_OFFSET : expectedOffset + messages;
+        return new MessageBatch(bytes, at, end - at, count - messages, crc(at, end), rest, restOffset);
+    }
+
+    /**
+     * A copy of the first messages, for any offset.
+     *
+     * @param messages at least 1, fewer than {@link #count}
+     */
+    public MessageBatch first(int messages) {
+        int end = positionOf(messages);
+        byte[] copy = Arrays.copyOf(bytes, end);
+        return new MessageBatch(
+                copy, bodyOffset, end - bodyOffset, messages, crc(bodyOffset, end), producer, ANY_OFFSET);
+    }
+
+    private int crc(int from, int to) {
+        var crc = new CRC32C();
+        crc.update(bytes, from, to - from);
+        return (int) crc.getValue();
+    }
+
+    private int positionOf(int messages) {
         if (messages < 1 || messages >= count) {
-            throw new IllegalArgumentException("cannot remove " + messages + " of " + count + " messages");
+            throw new IllegalArgumentException("cannot split " + count + " messages after " + messages);
         }
         int at = bodyOffset;
         int end = bodyOffset + bodyLength;
@@ -97,11 +133,7 @@ public record MessageBatch(
             }
             at += length;
         }
-        var crc = new CRC32C();
-        crc.update(bytes, at, end - at);
-        ProducerStamp rest = producer == null ? null : producer.after(messages);
-        long restOffset = expectedOffset == ANY_OFFSET ? ANY_OFFSET : expectedOffset + messages;
-        return new MessageBatch(bytes, at, end - at, count - messages, (int) crc.getValue(), rest, restOffset);
+        return at;
     }
 
     /** Reads and writes little-endian numbers at any position of a byte array. */

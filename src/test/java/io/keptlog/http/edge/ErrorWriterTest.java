@@ -41,7 +41,7 @@ class ErrorWriterTest {
             405: 405 method_not_allowed
             406: 406 not_acceptable
             408: 408 request_timeout
-            409: 409 sequence_gap, 409 producer_fenced
+            409: 409 sequence_gap, 409 sequence_reused, 409 producer_fenced
             412: 412 precondition_failed, 412 offset_mismatch
             413: 413 payload_too_large
             414: 414 uri_too_long
