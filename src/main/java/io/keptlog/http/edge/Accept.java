@@ -11,7 +11,6 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpHeaders;
 import org.springframework.http.InvalidMediaTypeException;
 import org.springframework.http.MediaType;
-import org.springframework.util.MimeTypeUtils;
 import org.springframework.web.HttpMediaTypeNotAcceptableException;
 
 /**
@@ -47,7 +46,7 @@ public final class Accept {
             return JSON;
         }
         List<MediaType> ranges = new ArrayList<>();
-        for (String element : MimeTypeUtils.tokenize(header)) {
+        for (String element : elements(header)) {
             MediaType range = range(element);
             if (range != null) {
                 ranges.add(range);
@@ -55,6 +54,25 @@ public final class Accept {
         }
         ranges.sort(BY_PREFERENCE);
         return new Accept(ranges);
+    }
+
+    /** Splits at the commas outside of quoted strings. */
+    private static List<String> elements(String header) {
+        List<String> elements = new ArrayList<>();
+        boolean quoted = false;
+        boolean escaped = false;
+        int start = 0;
+        for (int i = 0; i < header.length(); i++) {
+            char c = header.charAt(i);
+            if (c == ',' && !quoted) {
+                elements.add(header.substring(start, i));
+                start = i + 1;
+            }
+            quoted ^= c == '"' && !escaped;
+            escaped = quoted && c == '\\' && !escaped;
+        }
+        elements.add(header.substring(start));
+        return elements;
     }
 
     private static @Nullable MediaType range(String element) {
