@@ -72,6 +72,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.boot.context.properties.ConfigurationPropertiesBinding;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.boot.web.servlet.FilterRegistrationBean;
 import org.springframework.context.annotation.Bean;
@@ -116,6 +117,12 @@ import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
     ReadyNote.class
 })
 public class ServerConfiguration {
+    @Bean
+    @ConfigurationPropertiesBinding
+    static SettingUnits settingUnits() {
+        return new SettingUnits();
+    }
+
     /** How long a start waits for the first probe. On a slow disk it ends later. */
     private static final int DISK_PROBE_START_MILLIS = 200;
     /** How often the gauges for data at risk are updated with new and deleted topics. */

@@ -18,7 +18,9 @@ public enum Durability {
     }
 
     public static Optional<Durability> parse(String text) {
-        return Arrays.stream(values()).filter(d -> d.wireName().equals(text)).findFirst();
+        return Arrays.stream(values())
+                .filter(d -> d.wireName().equalsIgnoreCase(text))
+                .findFirst();
     }
 
     public Durability atLeast(Durability other) {

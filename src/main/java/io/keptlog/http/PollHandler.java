@@ -8,6 +8,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
+import io.keptlog.domain.Quantities;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.http.ResourceAccess.Topic;
@@ -18,7 +19,6 @@ import io.keptlog.service.LiveReaders;
 import io.keptlog.service.PollService.PollRequest;
 import io.keptlog.service.PollService.PollStart;
 import io.keptlog.service.PollService.Polled;
-import io.keptlog.service.Quantities;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
@@ -265,8 +265,7 @@ class PollHandler {
     }
 
     private static Visibility visibility(@Nullable String text) {
-        return switch (text) {
-            case null -> Visibility.TOPIC;
+        return switch (text == null ? "topic" : text.toLowerCase(Locale.ROOT)) {
             case "topic" -> Visibility.TOPIC;
             case "persisted" -> Visibility.PERSISTED;
             default -> throw new KeptlogException(

@@ -21,6 +21,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.InvalidMediaTypeException;
 import org.springframework.http.MediaType;
@@ -117,8 +118,7 @@ class ProduceHandler {
 
     /** Whether the request is answered when its messages are as durable as promised, and not already when they are appended. */
     private static boolean waits(@Nullable String ack) {
-        return switch (ack) {
-            case null -> true;
+        return switch (ack == null ? "replicated" : ack.toLowerCase(Locale.ROOT)) {
             case "replicated" -> true;
             case "none" -> false;
             default -> throw new KeptlogException(

@@ -5,6 +5,7 @@ import io.keptlog.domain.Durability;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
+import io.keptlog.domain.Quantities;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions.Compression;
 import java.nio.ByteBuffer;
@@ -392,7 +393,7 @@ public enum TopicOption {
 
     /** 0 and the words for it select the server's default, which is "no limit". */
     private static Optional<String> neverOr(String text, Optional<Long> value) {
-        return switch (text) {
+        return switch (text.toLowerCase(Locale.ROOT)) {
             case "never", "unlimited", "none", "default", "server_default" -> Optional.of(Long.toUnsignedString(-1));
             default -> value.map(n -> Long.toUnsignedString(n == 0 ? -1 : n));
         };

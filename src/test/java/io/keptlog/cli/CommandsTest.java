@@ -122,7 +122,8 @@ class CommandsTest {
 
     @Test
     void aTimeHasAUnitOrIsInSeconds() {
-        assertThat(Stream.of("90", "90s", "1.5m", "90000ms").map(new Time()::convert))
+        assertThat(Stream.of("90", "90s", "1.5m", "90000ms", "PT1M30S", "1min 30s", "9e1")
+                        .map(new Time()::convert))
                 .containsOnly(Duration.ofSeconds(90));
         assertThat(told("produce", "s", "t", "--retry-for", "soon")).contains("'soon' is not a time such as");
     }

@@ -100,7 +100,7 @@ class LongPollTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"61s", "60000001", "-1", "1.5s", "soon", "", "18446744073709551616", "1e3"})
+    @ValueSource(strings = {"61s", "60000001", "-1", "1,5s", "soon", "", "18446744073709551616", "1e3"})
     void aWaitThatIsNoneOrTooLongIsRefused(String wait) {
         root.get(root.newTopic(1) + "/messages?wait=" + wait).refused(400, 4, "invalid_format");
     }

@@ -12,7 +12,7 @@ import io.keptlog.cli.terminal.Misuse;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.Table;
-import io.keptlog.service.Quantities;
+import io.keptlog.domain.Quantities;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.time.Month;

@@ -9,6 +9,7 @@ import io.keptlog.cli.client.ServerOptions;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.OutputOption.Format;
+import io.keptlog.cli.terminal.Size;
 import io.keptlog.cli.terminal.StandardOutput;
 import io.keptlog.cli.terminal.StopSignal;
 import io.keptlog.cli.terminal.Time;
@@ -91,8 +92,9 @@ public final class BenchCommand implements Callable<Integer> {
     @Option(
             names = "--size",
             paramLabel = "BYTES",
+            converter = Size.class,
             defaultValue = "1024",
-            description = "Bytes per message. Default: ${DEFAULT-VALUE}.")
+            description = "Size of a message, such as 100 or 64Ki. Default: ${DEFAULT-VALUE}.")
     private int payloadBytes;
 
     @Option(

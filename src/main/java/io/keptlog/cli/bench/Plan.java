@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.bench;
 
+import java.util.Locale;
+
 /**
  * Settings that must be equal before two results can be compared.
  *
@@ -31,6 +33,8 @@ public record Plan(
         between("--batch", batch, BATCH_MAX);
         between("--size", payloadBytes, PAYLOAD_MAX_BYTES);
         between("--partitions", partitions, PARTITIONS_MAX);
+        ack = ack.toLowerCase(Locale.ROOT);
+        durability = durability.toLowerCase(Locale.ROOT);
         if (!ack.equals("replicated") && !ack.equals("none")) {
             throw new IllegalArgumentException("--ack must be replicated or none");
         }

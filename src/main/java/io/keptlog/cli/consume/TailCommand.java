@@ -7,6 +7,7 @@ import io.keptlog.cli.client.ServerCommand;
 import io.keptlog.cli.client.TopicName;
 import io.keptlog.cli.terminal.Misuse;
 import io.keptlog.cli.terminal.StandardOutput;
+import io.keptlog.domain.Quantities;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -17,6 +18,7 @@ import java.time.format.DateTimeParseException;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -47,7 +49,7 @@ public final class TailCommand extends ServerCommand {
             names = "--from",
             paramLabel = "WHERE",
             description =
-                    "Where to begin instead: first, an offset, a time such as 2026-11-30T16:00:00Z or 2026-11-30 (UTC unless it has an offset), or an age such as 15m (s, m, h or d).")
+                    "Where to begin instead: first, an offset, a time such as 2026-11-30T16:00:00Z or 2026-11-30 (UTC unless it has an offset), or an age such as 15m, 1.5h or P7D.")
     private @Nullable String from;
 
     @Option(
@@ -110,10 +112,12 @@ public final class TailCommand extends ServerCommand {
         if (text.matches("[0-9-]{10}[ T][0-9:.]+")) {
             return LocalDateTime.parse(text.replace(' ', 'T')).toInstant(ZoneOffset.UTC);
         }
-        if (!text.matches("\\d{1,4}[smhd]")) {
+        Optional<Duration> age = Quantities.duration(text);
+        if (age.isEmpty()) {
             return Instant.parse(text);
         }
-        return Instant.now().minus(Duration.parse((text.endsWith("d") ? "P" : "PT") + text));
+        Instant begin = Instant.now().minus(age.get());
+        return begin.isBefore(Instant.EPOCH) ? Instant.EPOCH : begin;
     }
 
     /** Prints one partition. Returns true when --count is reached, false at the end of the partition. */

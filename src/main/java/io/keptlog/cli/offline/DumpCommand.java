@@ -3,6 +3,7 @@ package io.keptlog.cli.offline;
 
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
+import io.keptlog.cli.terminal.Size;
 import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.tools.Dumper;
@@ -57,6 +58,7 @@ public final class DumpCommand implements Callable<Integer> {
     @Option(
             names = "--payload-bytes",
             paramLabel = "BYTES",
+            converter = Size.class,
             defaultValue = "64",
             description = "How many bytes of each payload to print, in base64. Default: ${DEFAULT-VALUE}.")
     private int payloadBytes;

@@ -30,6 +30,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
@@ -118,6 +119,7 @@ public final class ProduceCommand extends ServerCommand {
         if (files.equals(List.of(Path.of("-")))) {
             files = List.of();
         }
+        ack = ack.toLowerCase(Locale.ROOT);
         if (!ack.equals("replicated") && !ack.equals("none")) {
             throw nothingSent("--ack must be replicated or none. To wait for fsync, use --persisted");
         }

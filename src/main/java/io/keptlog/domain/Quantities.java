@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.domain;
+
+import java.math.BigDecimal;
+import java.math.BigInteger;
+import java.math.RoundingMode;
+import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Parses sizes and durations as people type them: {@code "128 MiB"}, {@code "10G"}, {@code "10Gi"}, {@code "7 days"}, {@code "1h 30min"},
+ * {@code "1.5h"}, {@code "PT1H"}. Results are unsigned 64-bit numbers of bytes or microseconds; a value that does not fit is invalid. A
+ * fraction of a larger unit is rounded up, so that it never becomes 0, which often means "no limit".
+ */
+public final class Quantities {
+    private static final BigInteger U64_END = BigInteger.ONE.shiftLeft(64);
+    private static final int TEXT_MAX_CHARS = 64;
+    private static final String NUMBER = "([0-9]+(?:\\.[0-9]+)?|\\.[0-9]+)";
+    private static final Pattern SIZE = Pattern.compile(NUMBER + " ?(?:([kmgtp])(i)?)?b?", Pattern.CASE_INSENSITIVE);
+    private static final String SIZE_PREFIXES = "kmgtp";
+    private static final int DECIMAL_STEP = 1000;
+    private static final int BINARY_STEP = 1024;
+    private static final Pattern SPAN = Pattern.compile(NUMBER + " ?([A-Za-z]+) ?");
+    /** ISO 8601. Each # stands for a number. */
+    private static final Pattern PERIOD = Pattern.compile(
+            "P(?!$)(?:#Y)?(?:#M)?(?:#W)?(?:#D)?(?:T(?!$)(?:#H)?(?:#M)?(?:#S)?)?".replace("#", NUMBER),
+            Pattern.CASE_INSENSITIVE);
+
+    private static final List<String> PERIOD_UNITS = List.of("y", "month", "w", "d", "h", "min", "s");
+    private static final long SECOND_MICROS = 1_000_000;
+    private static final long MICRO_NANOS = 1_000;
+    private static final long DAY_MICROS = 86_400 * SECOND_MICROS;
+    /** 365.25 days; a month is a twelfth of it. Iggy's clients use the same values. */
+    public static final long YEAR_MICROS = 31_557_600 * SECOND_MICROS;
+
+    private Quantities() {}
+
+    /** A size in bytes, in which K and KB are 1,000 and Ki and KiB are 1,024; empty if the text is invalid. */
+    public static Optional<Long> bytes(String text) {
+        return bytes(text, DECIMAL_STEP);
+    }
+
+    /** Like {@link #bytes(String)}, but K and KB are 1,024 too, as in the settings of Spring and of the JVM. */
+    public static Optional<Long> binaryBytes(String text) {
+        return bytes(text, BINARY_STEP);
+    }
+
+    private static Optional<Long> bytes(String text, int step) {
+        Matcher m = SIZE.matcher(text);
+        if (text.length() > TEXT_MAX_CHARS || !m.matches()) {
+            return Optional.empty();
+        }
+        var number = new BigDecimal(m.group(1));
+        if (m.group(2) == null) {
+            return number.stripTrailingZeros().scale() > 0 ? Optional.empty() : unsigned(number);
+        }
+        int power = SIZE_PREFIXES.indexOf(m.group(2).toLowerCase(Locale.ROOT)) + 1;
+        return unsigned(number.multiply(
+                BigDecimal.valueOf(m.group(3) == null ? step : BINARY_STEP).pow(power)));
+    }
+
+    /** A duration in microseconds, which is also the unit of a plain number; empty if the text is invalid. */
+    public static Optional<Long> micros(String text) {
+        return number(text).or(() -> microsWithUnit(text));
+    }
+
+    /** A duration that names its unit; empty for a plain number, or if the text is invalid. */
+    public static Optional<Duration> duration(String text) {
+        return microsWithUnit(text)
+                .map(micros -> Duration.ofSeconds(
+                        Long.divideUnsigned(micros, SECOND_MICROS),
+                        Long.remainderUnsigned(micros, SECOND_MICROS) * MICRO_NANOS));
+    }
+
+    private static Optional<Long> microsWithUnit(String text) {
+        if (text.isEmpty() || text.length() > TEXT_MAX_CHARS) {
+            return Optional.empty();
+        }
+        BigDecimal total = BigDecimal.ZERO;
+        Matcher period = PERIOD.matcher(text);
+        if (period.matches()) {
+            for (int i = 0; i < PERIOD_UNITS.size(); i++) {
+                if (period.group(i + 1) != null) {
+                    total = total.add(times(period.group(i + 1), unitMicros(PERIOD_UNITS.get(i))));
+                }
+            }
+            return unsigned(total);
+        }
+        Matcher span = SPAN.matcher(text);
+        for (int from = 0; from < text.length(); from = span.end()) {
+            long unit = span.region(from, text.length()).lookingAt() ? unitMicros(span.group(2)) : 0;
+            if (unit == 0) {
+                return Optional.empty();
+            }
+            total = total.add(times(span.group(1), unit));
+        }
+        return unsigned(total);
+    }
+
+    private static BigDecimal times(String number, long unit) {
+        return new BigDecimal(number).multiply(BigDecimal.valueOf(unit));
+    }
+
+    /** A plain number; empty if the text is invalid. */
+    public static Optional<Long> number(String text) {
+        return !text.isEmpty()
+                        && text.length() <= TEXT_MAX_CHARS
+                        && text.chars().allMatch(c -> c >= '0' && c <= '9')
+                ? unsigned(new BigDecimal(text))
+                : Optional.empty();
+    }
+
+    /** 0 for an unknown unit. Case matters only for the single letters m (minute) and M (month). */
+    private static long unitMicros(String unit) {
+        if (unit.equals("M")) {
+            return YEAR_MICROS / 12;
+        }
+        return switch (unit.toLowerCase(Locale.ROOT)) {
+            case "us", "usec", "micros", "microsecond", "microseconds" -> 1;
+            case "ms", "msec", "millis", "millisecond", "milliseconds" -> 1_000;
+            case "s", "sec", "secs", "second", "seconds" -> SECOND_MICROS;
+            case "m", "min", "mins", "minute", "minutes" -> 60 * SECOND_MICROS;
+            case "h", "hr", "hrs", "hour", "hours" -> 3_600 * SECOND_MICROS;
+            case "d", "day", "days" -> DAY_MICROS;
+            case "w", "week", "weeks" -> 7 * DAY_MICROS;
+            case "month", "months" -> YEAR_MICROS / 12;
+            case "y", "year", "years" -> YEAR_MICROS;
+            default -> 0;
+        };
+    }
+
+    private static Optional<Long> unsigned(BigDecimal value) {
+        BigInteger whole = value.setScale(0, RoundingMode.CEILING).toBigInteger();
+        return whole.compareTo(U64_END) < 0 ? Optional.of(whole.longValue()) : Optional.empty();
+    }
+}
