@@ -36,7 +36,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.yaml.snakeyaml.Yaml;
 
 /**
- * Starts BookKeeper's own server with the configurations in {@code compose.yaml} and {@code docs/kubernetes-cluster.yaml}. {@code bench/compose.sh} tries the
+ * Starts BookKeeper's own server with the configurations in {@code compose.yaml} and {@code docs/kubernetes-cluster.yaml}. {@code checks/compose.sh} tries the
  * whole compose file.
  */
 @Tag("long")

@@ -40,7 +40,7 @@ record ChaosPlan(
         return 256 + seconds / 4;
     }
 
-    /** What clients did, for {@code bench/judge}. */
+    /** What clients did, for {@code checks/judge}. */
     Path history() {
         return directory.resolve("history.jsonl");
     }

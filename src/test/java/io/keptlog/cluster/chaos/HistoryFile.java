@@ -15,7 +15,7 @@ import java.util.Locale;
 import java.util.function.Supplier;
 import java.util.zip.CRC32C;
 
-/** Writes what clients asked, when, and what they were told, one operation a line, for a judge who knows nothing of this code: {@code bench/judge}. Thread-safe. */
+/** Writes what clients asked, when, and what they were told, one operation a line, for a judge who knows nothing of this code: {@code checks/judge}. Thread-safe. */
 final class HistoryFile implements AutoCloseable {
     private static final String OK = "ok";
 

@@ -10,9 +10,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.stream.Stream;
 
-/** {@code bench/judge}, a program in Go that decides with Porcupine on a {@link HistoryFile}. Without Go or the library it is skipped, which the output says. */
+/** {@code checks/judge}, a program in Go that decides with Porcupine on a {@link HistoryFile}. Without Go or the library it is skipped, which the output says. */
 final class OutsideJudge {
-    private static final File SOURCE = new File("bench/judge");
+    private static final File SOURCE = new File("checks/judge");
 
     private OutsideJudge() {}
 

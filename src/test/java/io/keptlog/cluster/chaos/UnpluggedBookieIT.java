@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Drops all packets of one bookie, without resetting a connection, while messages are written to partitions with and without it. Needs root; {@code bench/long.sh} runs it. */
+/** Drops all packets of one bookie, without resetting a connection, while messages are written to partitions with and without it. Needs root; {@code checks/long.sh} runs it. */
 @Tag("scale")
 class UnpluggedBookieIT {
     private static final String BOOKIE = "bookie-1";
