@@ -42,9 +42,17 @@
     <selenium.version>4.35.0</selenium.version>
     <!-- Brings axe-core's script of the same version. -->
     <axe.version>4.11.1</axe.version>
-    <!-- Tests tagged here do not run in `mvn verify`: long loops and what needs root. The ci profile runs them. -->
-    <excluded.tags>long,root,bench,scale</excluded.tags>
+    <!-- Tests tagged here do not run in `mvn verify`: long loops and what needs root. The ci profile runs them, except for
+         `release`: the long versions of other tests, which checks/long.sh runs. -->
+    <excluded.tags>long,root,release,bench,scale</excluded.tags>
     <included.tags/>
+    <!-- What tests print goes to target/*-reports/*-output.txt. FailureLogs shows the end of the logs for a test that fails. -->
+    <maven.test.redirectTestOutputToFile>true</maven.test.redirectTestOutputToFile>
+    <keptlog.junit>
+      junit.jupiter.extensions.autodetection.enabled=true
+      junit.jupiter.extensions.autodetection.include=io.keptlog.*
+    </keptlog.junit>
+    <keptlog.error-prone>-Xplugin:ErrorProne -Xep:NonApiType:OFF -Xep:ArrayRecordComponent:OFF -Xep:SameNameButDifferent:OFF -Xep:StringSplitter:OFF -Xep:MissingSummary:OFF -Xep:InvalidParam:OFF -XepDisableWarningsInGeneratedCode</keptlog.error-prone>
     <!-- Whether the jar has a list of its parts: the profile sbom says so. -->
     <keptlog.sbom>false</keptlog.sbom>
     <keptlog.jvm>--enable-native-access=ALL-UNNAMED</keptlog.jvm>
@@ -398,6 +406,27 @@
         </configuration>
       </plugin>
       <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>properties-maven-plugin</artifactId>
+        <version>1.3.0</version>
+        <executions>
+          <execution>
+            <!-- The tests that Error Prone leaves out. The image is built without tests, and without this file. -->
+            <id>exempt</id>
+            <phase>generate-test-sources</phase>
+            <goals>
+              <goal>read-project-properties</goal>
+            </goals>
+            <configuration>
+              <files>
+                <file>${project.basedir}/checks/lint/exempt.properties</file>
+              </files>
+              <quiet>true</quiet>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
         <configuration>
@@ -409,7 +438,7 @@
             <arg>-Werror</arg>
             <arg>-XDcompilePolicy=simple</arg>
             <arg>--should-stop=ifError=FLOW</arg>
-            <arg>-Xplugin:ErrorProne -Xep:NonApiType:OFF -Xep:ArrayRecordComponent:OFF -Xep:SameNameButDifferent:OFF -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -XepOpt:NullAway:OnlyNullMarked=true -Xep:NullAway:ERROR -Xep:StringSplitter:OFF -Xep:MissingSummary:OFF -Xep:InvalidParam:OFF</arg>
+            <arg>${keptlog.error-prone} -XepExcludedPaths:.*/generated-sources/.* -XepOpt:NullAway:OnlyNullMarked=true -Xep:NullAway:ERROR</arg>
             <arg>-J-XX:TieredStopAtLevel=1</arg>
             <arg>-J--sun-misc-unsafe-memory-access=allow</arg>
             <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
@@ -468,10 +497,29 @@
             <configuration>
               <compilerArgs combine.self="override">
                 <arg>-Xlint:all,-processing,-classfile,-serial,-try</arg>
-                <arg>-J-XX:TieredStopAtLevel=1</arg>
                 <arg>-Werror</arg>
+                <arg>-XDcompilePolicy=simple</arg>
+                <arg>--should-stop=ifError=FLOW</arg>
+                <arg>${keptlog.error-prone} -XepExcludedPaths:.*/(generated-test-sources/.*|${keptlog.exempt})</arg>
+                <arg>-J-XX:TieredStopAtLevel=1</arg>
+                <arg>-J--sun-misc-unsafe-memory-access=allow</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
+                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
+                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
               </compilerArgs>
               <annotationProcessorPaths combine.self="override">
+                <path>
+                  <groupId>com.google.errorprone</groupId>
+                  <artifactId>error_prone_core</artifactId>
+                  <version>${error-prone.version}</version>
+                </path>
                 <path>
                   <groupId>org.openjdk.jmh</groupId>
                   <artifactId>jmh-generator-annprocess</artifactId>
@@ -528,6 +576,9 @@
           <groups>${included.tags}</groups>
           <excludedGroups>${excluded.tags}</excludedGroups>
           <trimStackTrace>false</trimStackTrace>
+          <properties>
+            <configurationParameters>${keptlog.junit}</configurationParameters>
+          </properties>
         </configuration>
       </plugin>
       <plugin>
@@ -543,6 +594,9 @@
           <groups>${included.tags}</groups>
           <excludedGroups>${excluded.tags}</excludedGroups>
           <trimStackTrace>false</trimStackTrace>
+          <properties>
+            <configurationParameters>${keptlog.junit}</configurationParameters>
+          </properties>
           <systemPropertyVariables>
             <server.jar>${project.build.directory}/${project.build.finalName}.jar</server.jar>
             <training>${training}</training>
@@ -629,6 +683,16 @@
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-compiler-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>default-testCompile</id>
+                <configuration>
+                  <compilerArgs combine.self="override">
+                    <arg>-J-XX:TieredStopAtLevel=1</arg>
+                  </compilerArgs>
+                </configuration>
+              </execution>
+            </executions>
             <configuration>
               <compilerArgs combine.self="override">
                 <arg>-J-XX:TieredStopAtLevel=1</arg>
@@ -646,10 +710,10 @@
       </build>
     </profile>
     <profile>
-      <!-- Everything, with the long loops and what needs root: mvn -Pci verify -->
+      <!-- Also the long loops and what needs root: mvn -Pci verify -->
       <id>ci</id>
       <properties>
-        <excluded.tags>bench,scale</excluded.tags>
+        <excluded.tags>release,bench,scale</excluded.tags>
         <training>1</training>
       </properties>
     </profile>
@@ -731,6 +795,7 @@
       <id>bench</id>
       <properties>
         <included.tags>bench</included.tags>
+        <maven.test.redirectTestOutputToFile>false</maven.test.redirectTestOutputToFile>
         <excluded.tags>never</excluded.tags>
         <keptlog.system.jvm/>
         <keptlog.system.forks>1</keptlog.system.forks>
@@ -741,6 +806,7 @@
       <id>scale</id>
       <properties>
         <included.tags>scale</included.tags>
+        <maven.test.redirectTestOutputToFile>false</maven.test.redirectTestOutputToFile>
         <excluded.tags>never</excluded.tags>
         <keptlog.system.jvm/>
         <keptlog.system.forks>1</keptlog.system.forks>

@@ -14,7 +14,7 @@ mkdir -p target/chaos
 log=target/chaos/$(date -u +%Y%m%dT%H%M%S).log
 outcome=passed
 mvn -B -ntp -o -Pquick,ci toolchains:select-jdk-toolchain@default failsafe:integration-test@default failsafe:verify@default -Dit.test=ChaosIT \
-    -Dchaos.seconds="$1" -Dchaos.policies="${2:-3/2/2}" ${3:+-Dchaos.seed="$3"} > "$log" 2>&1 || outcome=FAILED
+    -Dmaven.test.redirectTestOutputToFile=false -Dchaos.seconds="$1" -Dchaos.policies="${2:-3/2/2}" ${3:+-Dchaos.seed="$3"} > "$log" 2>&1 || outcome=FAILED
 
 # Each run is printed again as the reason of its failure.
 grep -E '^(chaos seed|events|pauses|writable|judge:|the outside judge|no network|VIOLATION|directory)' "$log" | cut -c1-1000 | awk '!seen[$0]++'

@@ -2,6 +2,7 @@
 # The contract against a running server: schemathesis tries openapi.yaml, and a Python and a Java client generated from it do a round trip.
 #
 #   checks/contract.sh [fuzz|client]      both without an argument; needs target/keptlog.jar, python3 with venv, and PyPI
+#   checks/contract.sh install            only installs the tools
 #
 # FUZZ_SEED is the seed (default 1; it is printed), FUZZ_SECONDS the time (default 120). The tools are kept in target/contract.
 set -euo pipefail
@@ -23,6 +24,7 @@ fi
     echo "The contract was not tried: its tools cannot be installed from PyPI."
     exit 0
 }
+[ "$what" != install ] || exit 0
 
 # Generates and builds both clients, which needs no server.
 clients() {

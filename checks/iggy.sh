@@ -7,7 +7,7 @@
 #   checks/iggy.sh build                  only builds and installs the clients
 #
 # Needs cargo, python3 and their packages. What is missing is skipped, and the output says so. The first build of the Rust client takes
-# some minutes; it is kept in target/iggy.
+# some minutes; it is kept in target/iggy. IGGY_CLIENTS=python leaves it out.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -15,7 +15,9 @@ out=$PWD/target/iggy
 mkdir -p "$out"
 newer=()
 older=()
-if ! command -v cargo > /dev/null; then
+if [ "${IGGY_CLIENTS:-}" = python ]; then
+    :
+elif ! command -v cargo > /dev/null; then
     echo "skipped: the Rust client (0.10) was not tried, because cargo is missing."
 elif ! cargo fetch -q --manifest-path checks/iggy/Cargo.toml; then
     echo "skipped: the Rust client (0.10) was not tried, because its crates cannot be fetched."

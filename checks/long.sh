@@ -18,6 +18,9 @@ try() {
 }
 
 mvn -B -ntp -q -Pquick package -DskipTests || exit 1
+try mvn -B -ntp -Pci verify -Dincluded.tags=release -Dexcluded.tags=never
+try mvn -B -ntp -Pci verify -Dtest=NoSuch -Dsurefire.failIfNoSpecifiedTests=false -Dit.test=SoakIT -Dsoak.seconds=$((minutes * 20))
+try checks/iggy.sh
 try checks/histories.sh $((minutes * 60))
 try checks/chaos.sh $((minutes * 60)) 3/3/2
 try FUZZ_SECONDS=$((minutes * 60)) checks/contract.sh

@@ -74,6 +74,7 @@ class SlowBookieIT {
 
     /** A Pulsar broker ran out of memory in this case: https://github.com/apache/pulsar/issues/14861. */
     @Test
+    @Tag("release")
     @Order(3)
     void aFrozenBookieOfTwoFillsOnlyTheBudget() throws Exception {
         freezeOne("two", Map.of("ensemble_size", "2", "write_quorum", "2", "ack_quorum", "1"));

@@ -18,6 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A text file goes in line by line and comes out byte for byte, at both levels, before and after a kill and a stop. */
 @Tag("long")
+@Tag("release")
 class FileRoundTripIT {
     private static final int LINES = 120_000;
     private static final List<String> LEVELS = List.of("replicated", "persisted");

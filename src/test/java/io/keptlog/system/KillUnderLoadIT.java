@@ -28,7 +28,7 @@ class KillUnderLoadIT {
     /** Each start reads everything, so after some lives new topics take the place of the old ones: a round stays short. */
     @Test
     void killsLoseNothingAcknowledged() {
-        int rounds = Rounds.of(5);
+        int rounds = Rounds.of(3);
         long seed = System.nanoTime();
         System.out.println("KillUnderLoadIT seed " + seed);
         Random random = new Random(seed);

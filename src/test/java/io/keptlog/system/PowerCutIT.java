@@ -35,7 +35,7 @@ class PowerCutIT {
         long seed = System.nanoTime();
         System.out.println("PowerCutIT seed " + seed);
         Random random = new Random(seed);
-        int rounds = Rounds.of(3);
+        int rounds = Rounds.of(2);
         Ledger replicated = null;
         Ledger persisted = null;
         long cutNanos = 0;

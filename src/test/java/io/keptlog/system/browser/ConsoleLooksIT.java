@@ -76,8 +76,14 @@ class ConsoleLooksIT extends ConsoleFixture {
         return ((Number) browser.run("return " + paint + ".startTime")).doubleValue();
     }
 
+    @Test
+    void nothingIsWiderThanTheNarrowestWindow() {
+        nothingIsWiderThanANarrowWindow(320, "light");
+    }
+
+    @Tag("release")
     @ParameterizedTest
-    @CsvSource({"320,light", "390,dark", "768,light"})
+    @CsvSource({"390,dark", "768,light"})
     void nothingIsWiderThanANarrowWindow(int width, String scheme) {
         String topic = topicWith("narrow-" + width, 3);
         client.storeOffset(topic, 0, "a-consumer", 1).expect(204);

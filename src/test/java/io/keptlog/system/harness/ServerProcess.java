@@ -102,6 +102,7 @@ public final class ServerProcess implements AutoCloseable {
                 new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(log.toFile());
         builder.environment().keySet().removeIf(name -> name.startsWith("KEPTLOG_") || name.startsWith("IGGY_"));
         builder.environment().putAll(environment);
+        FailureLogs.watch(log);
         try {
             return new ServerProcess(builder.start(), log);
         } catch (IOException e) {

@@ -26,6 +26,7 @@ class PowerCutTest {
     }
 
     @Tag("long")
+    @Tag("release")
     @ParameterizedTest
     @ValueSource(longs = {11, 12, 13, 14, 15, 16, 17, 18})
     void veryManyLivesOfOneLog(long block) throws IOException {

@@ -1,0 +1,66 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Runs shellcheck, ruff and ESLint on shell, Python and JavaScript, and mypy on Python that is not a test. Maven runs Error Prone on Java.
+#
+# The files that checks/lint/exempt.properties names are left out.
+# Needs git, shellcheck, python3 with venv, and Node.js 20.19 or later with npm. The other tools are installed in target/lint.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+tools=target/lint
+mkdir -p "$tools"
+[ -x "$tools/venv/bin/pip" ] || python3 -m venv "$tools/venv"
+"$tools/venv/bin/pip" install -q --disable-pip-version-check -r checks/lint/requirements.txt
+# The configuration finds its imports only beside them.
+cp checks/lint/package.json checks/lint/eslint.config.mjs "$tools"
+npm install --prefix "$tools" --include=dev --no-audit --no-fund --loglevel=error > /dev/null
+
+declare -A exempt
+while read -r name; do exempt[$name]=1; done < <(sed -n 's/^  \([^|]*\).*/\1/p' checks/lint/exempt.properties)
+
+shell=() python=() typed=() javascript=()
+git ls-files -z --cached --others --exclude-standard > "$tools/files"
+while IFS= read -r -d '' file; do
+    name=${file##*/}
+    if [ ! -f "$file" ] || [ -n "${exempt[$name]:-}" ]; then continue; fi
+    # A script without an ending names its language in its first line.
+    case $name in
+        *.*) language=${name##*.} ;;
+        *) language=$(sed -nE '1{s,^#!.*[/ ](sh|bash|dash|python|node)[0-9.]*( .*)?$,\1,p;q}' "$file") ;;
+    esac
+    case $language in
+        sh | bash | dash) shell+=("$file") ;;
+        js | mjs | cjs | node) javascript+=("$file") ;;
+        py | python)
+            python+=("$file")
+            case /$file in
+                /checks/* | /src/test/* | */test_*.py | *_test.py) ;;
+                *) typed+=("$file") ;;
+            esac
+            ;;
+    esac
+done < "$tools/files"
+
+failed=0
+# lint COMMAND -- FILE…: runs the command on the files, if there are any.
+lint() {
+    local command=()
+    while [ "$1" != -- ]; do
+        command+=("$1")
+        shift
+    done
+    shift
+    [ $# -eq 0 ] || "${command[@]}" "$@" || failed=1
+}
+
+lint shellcheck -- "${shell[@]}"
+lint "$tools/venv/bin/ruff" check --quiet --no-cache -- "${python[@]}"
+# One at a time, because scripts in different directories may have the same name.
+for file in "${typed[@]}"; do
+    lint "$tools/venv/bin/mypy" --disallow-untyped-defs --ignore-missing-imports --follow-imports=silent --no-error-summary \
+        --cache-dir "$tools/mypy" -- "$file"
+done
+lint "$tools/node_modules/.bin/eslint" --config "$tools/eslint.config.mjs" --max-warnings 0 -- "${javascript[@]}"
+
+echo "Linted ${#shell[@]} shell, ${#python[@]} Python and ${#javascript[@]} JavaScript files."
+exit "$failed"
