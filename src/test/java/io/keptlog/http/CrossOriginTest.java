@@ -16,6 +16,7 @@ import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.web.server.LocalServerPort;
 
 /** Pages of an allowed origin can use everything, errors included; others can change nothing. */
+// Reported elsewhere: strimzi #726.
 @ServerTest
 class CrossOriginTest {
     private static final String ORIGIN = "https://console.example.org";

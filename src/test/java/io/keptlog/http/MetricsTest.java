@@ -145,6 +145,7 @@ class MetricsTest {
                 .isPositive();
     }
 
+    // Reported elsewhere: quarkus #50226.
     @Test
     void randomPathsCreateNoNewSeries() {
         root.get("/nothing/here").expect(404);

@@ -194,6 +194,7 @@ class NamesTest {
         }
     }
 
+    // Reported elsewhere: mongodb-mcp PR 1332.
     @Test
     void aNameIsNeverAPathOnDisk() throws IOException {
         long id = root.post("/streams", "{'name': '../../escaped'}").expect(200).number("/id");

@@ -113,6 +113,7 @@ class OffsetControllerTest {
                 consumer, partition, stored, current, current - stored);
     }
 
+    // Reported elsewhere: Iggy PR 2798.
     @Test
     void currentOffsetNeverShrinksWhenSegmentsAreDeleted() {
         String sealed = root.newTopic(1, "segment_size", "1 MiB");

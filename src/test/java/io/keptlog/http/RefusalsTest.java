@@ -23,6 +23,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.test.web.server.LocalServerPort;
 
 /** Errors have one format, whoever refuses a request (Tomcat, the firewall, Spring MVC, a filter), and a client's mistake is a 4xx. */
+// Reported elsewhere: kafka-rest #759, belgif #38, pulsar #5209.
 @ServerTest
 class RefusalsTest {
     private static final String JSON = "Content-Type: application/json";
@@ -129,6 +130,7 @@ class RefusalsTest {
         RawSocket.get(port, "/users/99", "Accept: text/csv").refused(404, 406);
     }
 
+    // Reported elsewhere: oneuptime PR 3404.
     @Test
     void aContentEncodingIsRefused() {
         Reply encoded = post("/echo-body", "{}", JSON, "Content-Encoding: gzip").refused(415);
@@ -187,6 +189,7 @@ class RefusalsTest {
         RawSocket.exchange(port, head + "\r\n{\"a\":").expect(-1, 400);
     }
 
+    // Reported elsewhere: spring-security #2014.
     @Test
     void aLineBreakNeverReachesAResponseHeader() {
         Reply reply = RawSocket.get(port, "/echo-header?value=a%0d%0aSet-Cookie:%20x=1");

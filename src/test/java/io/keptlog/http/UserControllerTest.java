@@ -309,6 +309,7 @@ class UserControllerTest {
         manager.delete("/users/me").expect(204);
     }
 
+    // Reported elsewhere: zipkin PR 3382.
     @Test
     void theActuatorShowsHealthInfoAndMetricsOnlyAndDetailsNeedALogin() {
         root.as(null).get("/actuator/prometheus").refused(401, 77, "access_token_missing");

@@ -167,6 +167,7 @@ class PollServiceTest {
         assertThat(offsets(request)).containsExactly(0L);
     }
 
+    // Reported elsewhere: pulsar #6847.
     @Test
     void aPollOfADeletedOffsetReportsTheReason() {
         server.aTopic(1, Map.of());

@@ -38,6 +38,7 @@ class RetentionServiceTest {
         return server.log(0).status().firstOffset();
     }
 
+    // Reported elsewhere: KAFKA-6482, openmeter #5005.
     @Test
     void segmentsAreDeletedWhenTheirNewestMessageHasExpired() {
         aLogOfThreeHours(Map.of("message_expiry", "90 min"));

@@ -74,6 +74,7 @@ public abstract class OffsetStoreContract {
         }
     }
 
+    // Reported elsewhere: kafka-rest #727.
     @Test
     void storingAnEarlierOffsetRewinds() {
         store().store(P0, ONE, 50);
@@ -91,6 +92,7 @@ public abstract class OffsetStoreContract {
         refused(ErrorCode.CONSUMER_OFFSET_NOT_FOUND, () -> store().delete(P0, ONE));
     }
 
+    // Reported elsewhere: Strimzi #9269.
     @Test
     void aLaterLifeOfTheSamePartitionStartsWithNone() {
         store().store(P0, ONE, 5);

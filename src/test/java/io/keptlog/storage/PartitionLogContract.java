@@ -197,6 +197,7 @@ public abstract class PartitionLogContract {
         }
     }
 
+    // Reported elsewhere: kafka-rest #1413.
     @ParameterizedTest
     @ValueSource(ints = {5_000, 100_000, 3_000_000})
     void aMessageLargerThanASegmentIsStoredAndReadBack(int payloadBytes) {

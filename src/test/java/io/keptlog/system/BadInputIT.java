@@ -92,6 +92,7 @@ class BadInputIT {
         assertThat(client.readAll(topic, 0)).hasSize(120);
     }
 
+    // Reported elsewhere: kafka-rest #87.
     @Test
     void jsonThatIsNestedAHundredThousandDeepIsRefusedOnEveryPath() {
         String deep = "[".repeat(100_000) + "]".repeat(100_000);
@@ -134,6 +135,7 @@ class BadInputIT {
         assertThat(client.readAll(topic, 0)).isEmpty();
     }
 
+    // Reported elsewhere: kafka-rest #112.
     @Test
     void aBadMessageAmongAThousandIsNamedAndNothingOfTheBatchIsStored() {
         String good = (GOOD + ",").repeat(998);

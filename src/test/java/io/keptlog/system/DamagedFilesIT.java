@@ -36,6 +36,7 @@ import tools.jackson.databind.JsonNode;
  * Files of a killed server are damaged and it is started again: what is torn is cut and reported, what is damaged is refused and reported, an
  * index is only a cache, and no partition suffers from another. One topic for each kind of damage, so that one start shows them all at once.
  */
+// Reported elsewhere: Iggy PR 3970.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class DamagedFilesIT {
     /** So that nothing is synced behind the test's back. */
@@ -255,6 +256,7 @@ class DamagedFilesIT {
 
     // --- what must be seen ---
 
+    // Reported elsewhere: etcd #11488, #5230.
     @ParameterizedTest
     @MethodSource("cases")
     @Order(1)
@@ -288,6 +290,7 @@ class DamagedFilesIT {
                 .has("/confirmations/0/base_offset", kept.size() + starts - 1);
     }
 
+    // Reported elsewhere: Iggy PR 3946.
     @Test
     @Order(1)
     void aTailTornAtAnyByteIsCutAndReportedAndTheRestIsServed() {

@@ -173,6 +173,7 @@ class ExactlyOnceIT {
         }
     }
 
+    // Reported elsewhere: RocketMQ #5657.
     @Test
     void lostRepliesAndKillsLeaveEachMessageOnce() throws InterruptedException {
         long seed = System.nanoTime();

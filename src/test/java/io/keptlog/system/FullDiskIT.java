@@ -35,6 +35,7 @@ class FullDiskIT {
     @TempDir
     Path directory;
 
+    // Reported elsewhere: RocketMQ #331.
     @Test
     void deletingATopicOnAFullDiskGivesSpaceAndWritesComeBack() {
         try (LoopDisk disk = LoopDisk.make(directory, DISK_MEGABYTES);
@@ -55,6 +56,7 @@ class FullDiskIT {
         }
     }
 
+    // Reported elsewhere: NATS #7654.
     @Test
     void aRestartOnAFullDiskKeepsEverythingReadableAndWritesResumeWithoutAnother() throws IOException {
         try (LoopDisk disk = LoopDisk.make(directory, DISK_MEGABYTES)) {

@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** SIGTERM under load: the stop is short, a poll that waits is answered, and everything acknowledged is there after the next start, with nothing to report. */
+// Reported elsewhere: bookkeeper PR 2857.
 @Tag("long")
 class GracefulStopIT {
     private static final Duration STOP_MAX = Duration.ofSeconds(8);
@@ -24,6 +25,7 @@ class GracefulStopIT {
     @TempDir
     Path directory;
 
+    // Reported elsewhere: spring-boot #29266, Iggy #1932.
     @Test
     void aStopUnderLoadIsShortAndKeepsEverythingAcknowledged() {
         Ledger replicated = new Ledger(Client.topic("stops", "replicated"), 2);

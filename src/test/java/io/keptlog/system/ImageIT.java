@@ -28,6 +28,7 @@ class ImageIT {
     private static final Pattern BASE_IMAGE = Pattern.compile("(?m)^FROM (\\S+/\\S+)");
 
     /** README's docker lines as they are, except for names and the port. */
+    // Reported elsewhere: rqlite PR 2400.
     @Test
     void theImageOfTheReadmeKeepsMessagesWhenItIsKilled() throws IOException {
         String engine = Stream.of("docker", "podman")

@@ -18,6 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** SIGKILL at a random moment under load, again and again: both levels keep every acknowledged message and offset. */
+// Reported elsewhere: RocketMQ #3503.
 class KillUnderLoadIT {
     private static final int WRITERS = 3;
     private static final int LIVES_OF_A_TOPIC = 10;

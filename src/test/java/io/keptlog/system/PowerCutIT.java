@@ -30,6 +30,7 @@ class PowerCutIT {
     @TempDir
     Path directory;
 
+    // Reported elsewhere: NATS #7564.
     @Test
     void aPowerCutLosesNothingPersistedAndOfReplicatedAtMostAboutTheLastSecond() {
         long seed = System.nanoTime();

@@ -36,6 +36,7 @@ class StartRefusalIT {
         }
     }
 
+    // Reported elsewhere: cp-docker-images #692.
     @Test
     void aDataDirectoryThatCannotBeMadeStopsTheStart() throws IOException {
         Path file = Files.writeString(directory.resolve("a-file"), "not a directory");

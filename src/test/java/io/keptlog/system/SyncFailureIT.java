@@ -28,6 +28,7 @@ class SyncFailureIT {
     @TempDir
     Path directory;
 
+    // Reported elsewhere: RocketMQ #2706.
     @Test
     void oneFailedSyncFencesThePartitionUntilARestartVerifiesIt() {
         Strace.assume();

@@ -339,6 +339,7 @@ class ReplicaRepairTest {
         assertRestored(byAuditor, 0, 9, 1);
     }
 
+    // Reported elsewhere: BookKeeper #2908.
     @Test
     void aDamagedCopyIsReportedAsCorruptAndReplaced() throws Exception {
         LedgerLog log = broker.create(spec, POLICY);

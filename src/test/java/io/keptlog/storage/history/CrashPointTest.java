@@ -25,6 +25,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** A child process is killed at each named point; whatever it had answered is there afterwards. */
+// Reported elsewhere: RocketMQ #1434.
 @Tag("long")
 class CrashPointTest {
     private static final int KILLED = 128 + 9;

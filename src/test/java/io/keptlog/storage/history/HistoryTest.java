@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 
 /** Some histories in each build: some that are always the same, and some that nobody has seen. */
+// Reported elsewhere: kafka-rest #582.
 class HistoryTest {
     private static final Logger LOG = (Logger) LoggerFactory.getLogger("io.keptlog");
 

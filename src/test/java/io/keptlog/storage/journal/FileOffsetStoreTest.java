@@ -35,6 +35,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
+// Reported elsewhere: RocketMQ #10518.
 class FileOffsetStoreTest extends OffsetStoreContract {
     private static final Path OFFSETS = JournalMachine.ROOT.resolve("offsets");
 

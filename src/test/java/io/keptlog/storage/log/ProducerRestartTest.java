@@ -312,6 +312,7 @@ class ProducerRestartTest {
         assertThat(next.append(sent(9, 0, 2), soon()).duplicate()).isTrue();
     }
 
+    // Reported elsewhere: pulsar #5218, #6273.
     @Test
     void aFailedFirstTryDoesNotSwallowItsRetry() {
         PartitionLog log = fixture.create(LogOptions.defaults(Durability.REPLICATED));

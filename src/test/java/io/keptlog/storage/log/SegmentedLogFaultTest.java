@@ -199,6 +199,7 @@ class SegmentedLogFaultTest {
         assertThat(log.syncTarget().persistedEnd()).isZero();
     }
 
+    // Reported elsewhere: KAFKA-15046.
     @Test
     void anotherPartitionIsNotHeldUpByASlowRoll() {
         PartitionLog slow = fixture.create(small(Durability.PERSISTED));
@@ -223,6 +224,7 @@ class SegmentedLogFaultTest {
         assertThat(stuck.isInterrupted()).isFalse();
     }
 
+    // Reported elsewhere: KAFKA-3968.
     @Test
     void nameAndOlderSegmentsAreOnStableStorageBeforeTheFirstPersistedAckInANewOne() {
         PartitionLog log = fixture.create(small(Durability.PERSISTED));
