@@ -205,7 +205,8 @@ public final class BookKeeperStore implements AutoCloseable {
         bookieMonitor.start();
         peerServer.start(new PeerService(new ServedPartitions(catalog, ownership), auditor::result));
         metadata.onChange(this::changed);
-        useNewestFormat();
+        // Before the first request, so that a new cluster or the last upgraded broker refuses none.
+        catalog.raiseFormat(brokers.catalogFormat());
         balancer.start();
         auditor.start();
     }

@@ -108,6 +108,12 @@ public enum ErrorCode {
     PRODUCER_FENCED(409),
     /** The messages would not have got the offset that the client expects; nothing was stored. The detail {@code end_offset} says which is next. */
     OFFSET_MISMATCH(412),
+    /** The cursor of a read of events is damaged, or belongs to another topic or partition. */
+    INVALID_CURSOR(400),
+    /** The idempotency key was used for another body; nothing was stored. */
+    IDEMPOTENCY_KEY_REUSED(422),
+    /** Some brokers of the cluster do not know the stored format that the request needs. */
+    UPGRADE_IN_PROGRESS(503),
     /** Appended, but fsync failed: the messages may be stored or lost. */
     SYNC_FAILED(500),
     /** The log is damaged at the offset that the poll needs. */

@@ -33,6 +33,11 @@ public interface Catalog extends AutoCloseable {
         return change(decide, () -> {});
     }
 
+    /** Whether every server that shares this catalog knows this build's stored formats. Once true, it stays true. */
+    default boolean usesNewestFormat() {
+        return true;
+    }
+
     /** Why the state may lack changes that were acknowledged, such as a deleted user or a longer retention; null if it is complete. */
     default @Nullable String damage() {
         return null;

@@ -369,6 +369,11 @@ public final class ClusterCatalog implements Catalog {
         metadata.deleteLater(unused);
     }
 
+    @Override
+    public boolean usesNewestFormat() {
+        return format() >= newestFormat;
+    }
+
     /** The format in use. What a newer format adds must not be stored. */
     public int format() {
         return current.head().format();

@@ -29,6 +29,7 @@ public final class BatchBuilder implements AutoCloseable {
     private int record = -1;
     private int payloadBase;
     private int headersForm;
+    private byte[] attributes = EMPTY;
     private int completedEnd = HEAD_ROOM_BYTES;
 
     /** @param expectedBytes estimated size of all records */
@@ -48,9 +49,14 @@ public final class BatchBuilder implements AutoCloseable {
         return completedEnd - HEAD_ROOM_BYTES;
     }
 
-    /** Stored size so far of the message that has begun but not ended; 0 when there is none. */
+    /** Stored size so far of the message that has begun but not ended, with its attributes; 0 when there is none. */
     public int openRecordLength() {
-        return record < 0 ? 0 : end - record;
+        return record < 0 ? 0 : end - record + attributes.length;
+    }
+
+    /** Gives these attributes to every message that ends from now on. */
+    public void attributes(EventAttributes next) {
+        attributes = next.encode();
     }
 
     public void begin() {
@@ -128,15 +134,22 @@ public final class BatchBuilder implements AutoCloseable {
         if (record < 0) {
             throw new IllegalStateException("no message has begun");
         }
+        reserve(attributes.length);
+        int payloadLength = end - payloadBase;
+        System.arraycopy(attributes, 0, bytes, end, attributes.length);
+        end += attributes.length;
         int length = end - record;
         LittleEndian.putInt(bytes, record + RecordLayout.LENGTH, length);
         LittleEndian.putLong(bytes, record + RecordLayout.ID_LOW, idLow);
         LittleEndian.putLong(bytes, record + RecordLayout.ID_HIGH, idHigh);
         LittleEndian.putLong(bytes, record + RecordLayout.ORIGIN_TIMESTAMP, originTimestampMicros);
-        LittleEndian.putInt(bytes, record + RecordLayout.PAYLOAD_LENGTH, end - payloadBase);
+        LittleEndian.putInt(bytes, record + RecordLayout.PAYLOAD_LENGTH, payloadLength);
         LittleEndian.putInt(
                 bytes, record + RecordLayout.HEADERS_LENGTH, payloadBase - record - RecordLayout.HEADER_BYTES);
-        LittleEndian.putInt(bytes, record + RecordLayout.HEADERS_FORM, headersForm);
+        LittleEndian.putInt(
+                bytes,
+                record + RecordLayout.HEADERS_FORM,
+                headersForm | attributes.length << RecordLayout.ATTRIBUTES_LENGTH_SHIFT);
         crc.reset();
         crc.update(bytes, record + RecordLayout.ID_LOW, length - RecordLayout.ID_LOW);
         LittleEndian.putInt(bytes, record + RecordLayout.CRC, (int) crc.getValue());

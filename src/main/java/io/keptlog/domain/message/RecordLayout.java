@@ -15,12 +15,15 @@ import java.nio.ByteOrder;
  * 32  u32   payload length, bytes
  * 36  u32   user headers length, bytes
  * 40  u8    form of the user headers: 0 none, 1 sent as a list, 2 sent as raw bytes
- * 41  u8×3  zero
- * 44        user headers, then payload
+ * 41  u24   attributes length, bytes
+ * 44        user headers, then payload, then attributes
  * </pre>
  *
  * The offset of a message is the base offset of its frame plus its index in the frame; its timestamp is the frame's append time. User headers are
  * stored in Iggy's raw form: for each header the kind (u8), length (u32) and bytes of the key, then the same for the value.
+ *
+ * <p>Attributes are the key, the content type and the headers of an event ({@link EventAttributes}). Each is a type (u8), a length (u16) and its
+ * bytes. The key comes first, and a header's value follows its name. Records from before format 2 have no attributes.
  */
 public final class RecordLayout {
     private RecordLayout() {}
@@ -35,10 +38,20 @@ public final class RecordLayout {
     public static final int HEADERS_FORM = 40;
     public static final int HEADER_BYTES = 44;
 
+    /** The form and the attributes' length are read as one u32. */
+    static final int ATTRIBUTES_LENGTH_SHIFT = 8;
+
+    static final int ATTRIBUTE_PREFIX_BYTES = 3;
+    static final int ATTRIBUTE_KEY = 1;
+    static final int ATTRIBUTE_CONTENT_TYPE = 2;
+    static final int ATTRIBUTE_HEADER_NAME = 3;
+    static final int ATTRIBUTE_HEADER_VALUE = 4;
+
     public static final int FORM_NONE = 0;
     public static final int FORM_LIST = 1;
     public static final int FORM_RAW = 2;
 
+    static final ValueLayout.OfChar U16 = ValueLayout.JAVA_CHAR_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
     public static final ValueLayout.OfInt U32 = ValueLayout.JAVA_INT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
     public static final ValueLayout.OfLong U64 = ValueLayout.JAVA_LONG_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
 }

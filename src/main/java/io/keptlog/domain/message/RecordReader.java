@@ -6,6 +6,8 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.Slice.RecordRun;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Iterates over the messages of a {@link RecordRun} without creating an object for each: {@link #next} moves to the next message, the other
@@ -22,6 +24,7 @@ public final class RecordReader {
     private int headersLength;
     private int payloadLength;
     private int headersForm;
+    private int attributesLength;
 
     public RecordReader(RecordRun run) {
         this.run = run;
@@ -42,10 +45,12 @@ public final class RecordReader {
         long length = Integer.toUnsignedLong(records.get(RecordLayout.U32, record + RecordLayout.LENGTH));
         headersLength = records.get(RecordLayout.U32, record + RecordLayout.HEADERS_LENGTH);
         payloadLength = records.get(RecordLayout.U32, record + RecordLayout.PAYLOAD_LENGTH);
-        headersForm = records.get(ValueLayout.JAVA_BYTE, record + RecordLayout.HEADERS_FORM);
+        int formAndLength = records.get(RecordLayout.U32, record + RecordLayout.HEADERS_FORM);
+        headersForm = (byte) formAndLength;
+        attributesLength = formAndLength >>> RecordLayout.ATTRIBUTES_LENGTH_SHIFT;
         boolean fits = headersLength >= 0
                 && payloadLength >= 0
-                && length == (long) RecordLayout.HEADER_BYTES + headersLength + payloadLength
+                && length == (long) RecordLayout.HEADER_BYTES + headersLength + payloadLength + attributesLength
                 && length <= limit - record
                 && headersForm >= RecordLayout.FORM_NONE
                 && headersForm <= RecordLayout.FORM_RAW;
@@ -113,5 +118,45 @@ public final class RecordReader {
 
     public int payloadLength() {
         return payloadLength;
+    }
+
+    /** 0 for a message without a key, a content type and event headers. They follow the payload. */
+    public int attributesLength() {
+        return attributesLength;
+    }
+
+    /** The key, or null. Cheaper than {@link #attributes}. */
+    public byte @Nullable [] key() {
+        long at = next - attributesLength;
+        if (attributesLength < RecordLayout.ATTRIBUTE_PREFIX_BYTES
+                || records.get(ValueLayout.JAVA_BYTE, at) != RecordLayout.ATTRIBUTE_KEY) {
+            return null;
+        }
+        int length = records.get(RecordLayout.U16, at + 1);
+        if (length > attributesLength - RecordLayout.ATTRIBUTE_PREFIX_BYTES) {
+            throw damaged();
+        }
+        return copy(at + RecordLayout.ATTRIBUTE_PREFIX_BYTES, length);
+    }
+
+    /** The key, the content type and the event's headers, as they were stored. */
+    public EventAttributes attributes() {
+        if (attributesLength == 0) {
+            return EventAttributes.NONE;
+        }
+        EventAttributes attributes = EventAttributes.decode(copy(next - attributesLength, attributesLength));
+        if (attributes == null) {
+            throw damaged();
+        }
+        return attributes;
+    }
+
+    /** Iggy's user headers in the form of an event's headers, in which numbers are text. An event shows them before its own. */
+    public List<EventAttributes.Header> userHeadersAsText() {
+        return headersLength == 0 ? List.of() : UserHeaderForms.asEventHeaders(copy(headersPosition(), headersLength));
+    }
+
+    private byte[] copy(long position, int length) {
+        return records.asSlice(position, length).toArray(ValueLayout.JAVA_BYTE);
     }
 }

@@ -6,12 +6,14 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.HeaderKind;
 import io.keptlog.domain.message.RecordLayout;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.domain.message.Slice.RecordRun;
+import io.keptlog.domain.message.UserHeaderForms;
 import io.keptlog.service.PollService.Polled;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -27,11 +29,12 @@ import java.lang.foreign.ValueLayout;
  *
  * <pre>
  * {"partition_id", "current_offset", "count", "messages": [{"header": {"checksum", "id", "offset", "timestamp", "origin_timestamp",
- *  "user_headers_length", "payload_length", "reserved"}, "payload", "user_headers"}], "epoch", "context": {"incarnation",
+ *  "user_headers_length", "payload_length", "reserved"}, "payload", "user_headers", "key"?}], "epoch", "context": {"incarnation",
  *  "owner_generation", "metadata_op"}, "gap"?: {"from_offset", "to_offset", "reason"}}
  * </pre>
  *
- * u64 and u128 are plain JSON numbers. User headers have the form in which they were sent; their length is that of the stored bytes.
+ * u64 and u128 are plain JSON numbers. User headers have the form in which they were sent; their length is that of the stored bytes. A
+ * message without user headers shows those of its event headers that fit.
  *
  * <p>The server-sent events of a live stream, each ended by an empty line. Only messages have an id, so a reader always resumes after a message
  * that it has received:
@@ -63,7 +66,8 @@ public final class PollWriter {
     private static final byte[] KEY_KIND = ascii("{\"key\":{\"kind\":\"");
     private static final byte[] VALUE_KIND = ascii("},\"value\":{\"kind\":\"");
     private static final byte[] VALUE = ascii("\",\"value\":\"");
-    private static final byte[] NO_HEADERS = ascii("[]}");
+    private static final byte[] NO_HEADERS = ascii("[]");
+    private static final byte[] KEY = ascii(",\"key\":\"");
     private static final byte[] EPOCH = ascii(",\"epoch\":");
     private static final byte[] CONTEXT = ascii(",\"context\":{\"incarnation\":");
     private static final byte[] CONTEXT_END = ascii(",\"owner_generation\":0,\"metadata_op\":0}");
@@ -217,6 +221,11 @@ public final class PollWriter {
      * @param opening everything before the checksum's value
      */
     private static void writeMessage(RecordReader reader, byte[] opening, ReplyBuffer buffer) throws IOException {
+        EventAttributes attributes = reader.attributes();
+        MemorySegment shown =
+                reader.headersLength() == 0 && !attributes.headers().isEmpty()
+                        ? MemorySegment.ofArray(UserHeaderForms.asUserHeaders(attributes.headers()))
+                        : null;
         buffer.put(opening);
         buffer.number(Integer.toUnsignedLong(reader.crc()));
         buffer.put(ID);
@@ -228,35 +237,40 @@ public final class PollWriter {
         buffer.put(ORIGIN_TIMESTAMP);
         buffer.number(reader.originTimestampMicros());
         buffer.put(HEADERS_LENGTH);
-        buffer.number(reader.headersLength());
+        buffer.number(shown == null ? reader.headersLength() : shown.byteSize());
         buffer.put(PAYLOAD_LENGTH);
         buffer.number(reader.payloadLength());
         buffer.put(PAYLOAD);
         buffer.base64(reader.records(), reader.payloadPosition(), reader.payloadLength());
         buffer.put(USER_HEADERS);
-        switch (reader.headersForm()) {
-            case RecordLayout.FORM_RAW -> {
-                buffer.put('"');
-                buffer.base64(reader.records(), reader.headersPosition(), reader.headersLength());
-                buffer.put('"');
-                buffer.put('}');
-            }
-            case RecordLayout.FORM_LIST -> {
-                writeHeaderList(reader, buffer);
-                buffer.put('}');
-            }
-            default -> buffer.put(NO_HEADERS);
+        if (shown != null) {
+            writeHeaderList(reader, shown, buffer);
+        } else if (reader.headersForm() == RecordLayout.FORM_LIST) {
+            writeHeaderList(reader, reader.records().asSlice(reader.headersPosition(), reader.headersLength()), buffer);
+        } else if (reader.headersForm() == RecordLayout.FORM_RAW) {
+            buffer.put('"');
+            buffer.base64(reader.records(), reader.headersPosition(), reader.headersLength());
+            buffer.put('"');
+        } else {
+            buffer.put(NO_HEADERS);
         }
+        byte[] key = attributes.key();
+        if (key != null) {
+            buffer.put(KEY);
+            buffer.base64(MemorySegment.ofArray(key), 0, key.length);
+            buffer.put('"');
+        }
+        buffer.put('}');
     }
 
-    private static void writeHeaderList(RecordReader reader, ReplyBuffer buffer) throws IOException {
-        long position = reader.headersPosition();
-        long end = position + reader.headersLength();
+    private static void writeHeaderList(RecordReader reader, MemorySegment headers, ReplyBuffer buffer)
+            throws IOException {
+        long position = 0;
         char separator = '[';
-        while (position < end) {
+        while (position < headers.byteSize()) {
             buffer.put(separator);
-            position = writeHeaderPart(reader, position, end, KEY_KIND, buffer);
-            position = writeHeaderPart(reader, position, end, VALUE_KIND, buffer);
+            position = writeHeaderPart(reader, headers, position, KEY_KIND, buffer);
+            position = writeHeaderPart(reader, headers, position, VALUE_KIND, buffer);
             buffer.put('}');
             buffer.put('}');
             separator = ',';
@@ -268,8 +282,9 @@ public final class PollWriter {
     }
 
     private static long writeHeaderPart(
-            RecordReader reader, long position, long end, byte[] opening, ReplyBuffer buffer) throws IOException {
-        MemorySegment records = reader.records();
+            RecordReader reader, MemorySegment records, long position, byte[] opening, ReplyBuffer buffer)
+            throws IOException {
+        long end = records.byteSize();
         if (end - position < HeaderKind.PREFIX_BYTES) {
             throw damaged(reader);
         }

@@ -6,6 +6,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.RecordLayout;
 import io.keptlog.http.codec.MessageIds.RandomIds;
@@ -51,15 +52,17 @@ public final class ProduceCodec {
     /**
      * Reads Iggy's SendMessages.
      *
+     * @param storesKey whether the messages keep the key that routes them
      * @throws io.keptlog.domain.KeptlogException INVALID_FORMAT (not JSON, not base64), INVALID_COMMAND (not SendMessages),
      *     INVALID_MESSAGES_COUNT, TOO_MANY_MESSAGES, TOO_BIG_USER_HEADERS, INVALID_HEADER_KEY, INVALID_HEADER_VALUE,
      *     TOO_BIG_MESSAGE_PAYLOAD, EMPTY_MESSAGE_PAYLOAD, INVALID_KEY_VALUE_LENGTH, PAYLOAD_TOO_LARGE, REQUEST_TIMEOUT
      */
-    public ProduceBody readJson(InputStream body, long contentLength) {
+    public ProduceBody readJson(InputStream body, long contentLength, boolean storesKey) {
         try (RequestBody whole = RequestBody.read(body, contentLength, bodyMaxBytes, pool)) {
             var batch = new BatchBuilder(pool, whole.length());
             try {
-                var parser = new SendMessagesParser(whole.bytes(), whole.length(), batch, randomIds, Micros.now(clock));
+                var parser = new SendMessagesParser(
+                        whole.bytes(), whole.length(), batch, randomIds, Micros.now(clock), storesKey);
                 Partitioning partitioning = parser.parse();
                 return new ProduceBody(partitioning, batch.build(), batch);
             } catch (RuntimeException e) {
@@ -77,7 +80,11 @@ public final class ProduceCodec {
      *     INVALID_FORMAT, PAYLOAD_TOO_LARGE, REQUEST_TIMEOUT
      */
     public ProduceBody readOctetStream(
-            InputStream body, long contentLength, Partitioning partitioning, @Nullable String messageId) {
+            InputStream body,
+            long contentLength,
+            Partitioning partitioning,
+            EventAttributes attributes,
+            @Nullable String messageId) {
         MessageIds id = messageId(messageId);
         try (RequestBody whole = RequestBody.read(body, contentLength, bodyMaxBytes, pool)) {
             if (whole.length() == 0) {
@@ -87,8 +94,9 @@ public final class ProduceCodec {
             if (id.isZero()) {
                 randomIds.next(id);
             }
-            var batch = new BatchBuilder(pool, RecordLayout.HEADER_BYTES + whole.length());
+            var batch = new BatchBuilder(pool, RecordLayout.HEADER_BYTES + whole.length() + attributes.storedLength());
             try {
+                batch.attributes(attributes);
                 batch.begin();
                 batch.payload(whole.bytes(), 0, whole.length());
                 batch.end(id.high(), id.low(), Micros.now(clock));
@@ -110,9 +118,10 @@ public final class ProduceCodec {
      *     INVALID_FORMAT, REQUEST_TIMEOUT, or an error of the sink. The detail {@code stored_lines} has the number of lines in the batches
      *     that the sink took
      */
-    public long readNdjson(InputStream body, long contentLength, BatchSink sink) {
+    public long readNdjson(InputStream body, long contentLength, EventAttributes attributes, BatchSink sink) {
         byte[] buffer = pool.take(Limits.NDJSON_READ_BYTES);
         try (var batch = new BatchBuilder(pool, expectedOfLines(contentLength))) {
+            batch.attributes(attributes);
             var lines = new LineReader(bodyMaxBytes, batch, sink, randomIds, () -> Micros.now(clock));
             try {
                 lines.read(body, contentLength, buffer);
@@ -123,6 +132,22 @@ public final class ProduceCodec {
         } finally {
             pool.give(buffer);
         }
+    }
+
+    /** As {@link #readJson(InputStream, long, boolean)}, without keys. */
+    public ProduceBody readJson(InputStream body, long contentLength) {
+        return readJson(body, contentLength, false);
+    }
+
+    /** The same as the other form, without attributes. */
+    public ProduceBody readOctetStream(
+            InputStream body, long contentLength, Partitioning partitioning, @Nullable String messageId) {
+        return readOctetStream(body, contentLength, partitioning, EventAttributes.NONE, messageId);
+    }
+
+    /** The same as the other form, without attributes. */
+    public long readNdjson(InputStream body, long contentLength, BatchSink sink) {
+        return readNdjson(body, contentLength, EventAttributes.NONE, sink);
     }
 
     /** A short body does not need an array for a full batch. */

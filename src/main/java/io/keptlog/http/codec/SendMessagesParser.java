@@ -9,6 +9,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionContext;
 import io.keptlog.domain.message.BatchBuilder;
+import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.HeaderKind;
 import io.keptlog.http.codec.MessageIds.RandomIds;
 import io.keptlog.service.ProduceService.Partitioning;
@@ -52,6 +53,7 @@ final class SendMessagesParser {
     private final BatchBuilder batch;
     private final RandomIds randomIds;
     private final long originMicros;
+    private final boolean storesKey;
     private final MessageIds id = new MessageIds();
     private final MessageIds sdkId = new MessageIds();
     private int seen;
@@ -64,8 +66,11 @@ final class SendMessagesParser {
     /**
      * @param body has {@link JsonScanner#SLACK_BYTES} more after {@code length}
      * @param originMicros origin timestamp of all messages, in microseconds since the epoch
+     * @param storesKey whether the messages keep the key that routes them
      */
-    SendMessagesParser(byte[] body, int length, BatchBuilder batch, RandomIds randomIds, long originMicros) {
+    SendMessagesParser(
+            byte[] body, int length, BatchBuilder batch, RandomIds randomIds, long originMicros, boolean storesKey) {
+        this.storesKey = storesKey;
         this.json = new JsonScanner(body, length, place);
         this.batch = batch;
         this.randomIds = randomIds;
@@ -80,6 +85,7 @@ final class SendMessagesParser {
     Partitioning parse() {
         Partitioning partitioning = null;
         boolean messages = false;
+        int messagesPosition = 0;
         boolean withContext = false;
         PartitionContext context = null;
         for (boolean more = json.beginObject(); more; more = json.nextMember()) {
@@ -87,10 +93,14 @@ final class SendMessagesParser {
                 place.top("partitioning");
                 json.refuseTwice(partitioning != null);
                 partitioning = partitioning();
+                if (storesKey && partitioning instanceof Partitioning.MessagesKey routing) {
+                    storeKey(routing.key(), messages ? messagesPosition : -1);
+                }
             } else if (json.textIs(MESSAGES)) {
                 place.top("messages");
                 json.refuseTwice(messages);
                 messages = true;
+                messagesPosition = json.position();
                 messages();
             } else if (json.textIs(CONTEXT)) {
                 place.top("context");
@@ -110,6 +120,18 @@ final class SendMessagesParser {
             throw missing("messages");
         }
         return context == null ? partitioning : meant(partitioning, context);
+    }
+
+    /** @param messagesPosition where the messages begin if they came before their key, otherwise −1. Then they are parsed again */
+    private void storeKey(byte[] key, int messagesPosition) {
+        batch.attributes(EventAttributes.NONE.withKey(key));
+        if (messagesPosition >= 0) {
+            int after = json.position();
+            batch.reset();
+            json.seek(messagesPosition);
+            messages();
+            json.seek(after);
+        }
     }
 
     /** A context names an incarnation of one partition, so the client must also choose that partition. */

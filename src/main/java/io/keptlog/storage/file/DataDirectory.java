@@ -108,6 +108,10 @@ public final class DataDirectory implements AutoCloseable {
         epoch = next;
         if (first) {
             format.create();
+        } else if (format.isOlder()) {
+            // The reserve makes room for the new file on a full disk.
+            reserve.release();
+            format.create();
         }
         reserve.restore();
     }

@@ -19,13 +19,18 @@ import java.util.regex.Pattern;
  * sorted. A part that is named here but missing was lost, which differs from a first start.
  */
 final class FormatFile {
-    static final int VERSION = 1;
+    /** With 2, records have attributes, and frames have idempotency keys. */
+    static final int VERSION = 2;
+    /** Everything in this version is valid in the newest one, so only the number has to change. */
+    private static final int OLDEST_VERSION = 1;
+
     private static final int MAX_BYTES = 4096;
     private static final Pattern LINES = Pattern.compile("[0-9]{1,9}\n([a-z]+\n)*");
 
     private final FileLayer files;
     private final Path file;
     private final SortedSet<String> made = new TreeSet<>();
+    private boolean older;
 
     FormatFile(FileLayer files, Path file) {
         this.files = files;
@@ -50,13 +55,20 @@ final class FormatFile {
             throw new DataDirectoryException("data directory " + directory + " has format " + version
                     + ", which is newer than this program's " + VERSION + "; use the program that wrote it");
         }
-        if (version < VERSION) {
+        if (version < OLDEST_VERSION) {
             throw new DataDirectoryException("data directory " + directory + " has the older format " + version
                     + "; make a backup, then run: keptlog convert --data-dir " + directory);
         }
+        older = version < VERSION;
         made.addAll(lines.subList(1, lines.size()));
     }
 
+    /** Whether the file that was read names an earlier version than this build writes. */
+    boolean isOlder() {
+        return older;
+    }
+
+    /** Writes the file with this build's version, after which earlier builds refuse the directory. */
     void create() throws IOException {
         write(made);
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.tools;
 
+import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice.RecordRun;
@@ -179,11 +180,21 @@ public final class Dumper {
             byte[] payload = reader.records()
                     .asSlice(reader.payloadPosition(), Math.min(range.payloadBytes(), reader.payloadLength()))
                     .toArray(ValueLayout.JAVA_BYTE);
+            EventAttributes attributes = reader.attributes();
+            byte[] key = attributes.key();
             sink.accept(Line.of("message")
                     .with("offset", reader.offset())
                     .with("id", String.format("%016x%016x", reader.idHigh(), reader.idLow()))
                     .with("origin_timestamp", reader.originTimestampMicros())
                     .with("headers_length", reader.headersLength())
+                    .withUnlessNull(
+                            "key", key == null ? null : Base64.getEncoder().encodeToString(key))
+                    .withUnlessNull("content_type", attributes.contentType())
+                    .withUnlessNull(
+                            "event_headers",
+                            attributes.headers().isEmpty()
+                                    ? null
+                                    : attributes.headers().size())
                     .with("payload_length", reader.payloadLength())
                     .with("payload", Base64.getEncoder().encodeToString(payload)));
         }

@@ -8,6 +8,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.http.codec.ProduceCodec.ProduceBody;
 import io.keptlog.service.ProduceService.Partitioning;
@@ -49,7 +50,7 @@ class RawProduceTest {
 
     private long readLines(String body) {
         byte[] bytes = body.getBytes(UTF_8);
-        return codec.readNdjson(new ByteArrayInputStream(bytes), bytes.length, this::take);
+        return codec.readNdjson(new ByteArrayInputStream(bytes), bytes.length, EventAttributes.NONE, this::take);
     }
 
     /** Ndjson that is refused after this many lines were stored. */
@@ -67,7 +68,8 @@ class RawProduceTest {
         new Random(1).nextBytes(payload);
         for (int length : new int[] {1, 256, BODY_MAX_BYTES}) {
             var in = new ByteArrayInputStream(payload, 0, length);
-            try (ProduceBody body = codec.readOctetStream(in, length, Partitioning.BALANCED, null)) {
+            try (ProduceBody body =
+                    codec.readOctetStream(in, length, Partitioning.BALANCED, EventAttributes.NONE, null)) {
                 StoredMessage message = StoredMessage.of(body.batch()).getFirst();
                 assertThat(body.batch().count()).isEqualTo(1);
                 assertThat(message.payloadHex()).isEqualTo(HexFormat.of().formatHex(payload, 0, length));
@@ -81,11 +83,12 @@ class RawProduceTest {
     void anOctetStreamTakesItsIdFromTheHeader() {
         var in = new ByteArrayInputStream(new byte[] {1});
         String id = "340282366920938463463374607431768211455";
-        try (ProduceBody body = codec.readOctetStream(in, -1, Partitioning.BALANCED, id)) {
+        try (ProduceBody body = codec.readOctetStream(in, -1, Partitioning.BALANCED, EventAttributes.NONE, id)) {
             assertThat(StoredMessage.of(body.batch()).getFirst().id()).isEqualTo(new BigInteger(id));
         }
         KeptlogException e = Refusal.expect(
-                ErrorCode.INVALID_COMMAND, () -> codec.readOctetStream(in, -1, Partitioning.BALANCED, "x"));
+                ErrorCode.INVALID_COMMAND,
+                () -> codec.readOctetStream(in, -1, Partitioning.BALANCED, EventAttributes.NONE, "x"));
         assertThat(e.field()).isEqualTo("Keptlog-Message-Id");
     }
 
@@ -99,7 +102,8 @@ class RawProduceTest {
 
     private void octetRefused(int length, long declared, ErrorCode code) {
         var in = new ByteArrayInputStream(new byte[length]);
-        Refusal.expect(code, () -> codec.readOctetStream(in, declared, Partitioning.BALANCED, null));
+        Refusal.expect(
+                code, () -> codec.readOctetStream(in, declared, Partitioning.BALANCED, EventAttributes.NONE, null));
     }
 
     // --- headers ---
@@ -196,7 +200,7 @@ class RawProduceTest {
             }
             byte[] bytes = file.toByteArray();
             var back = new ByteArrayOutputStream();
-            codec.readNdjson(pieces(bytes, random), -1, batch -> {
+            codec.readNdjson(pieces(bytes, random), -1, EventAttributes.NONE, batch -> {
                 for (StoredMessage message : StoredMessage.of(batch)) {
                     back.writeBytes(HexFormat.of().parseHex(message.payloadHex()));
                     back.write('\n');
@@ -236,10 +240,11 @@ class RawProduceTest {
         refused(
                 ErrorCode.INVALID_FORMAT,
                 1000,
-                () -> codec.readNdjson(new ByteArrayInputStream(bytes), bytes.length + 10L, this::take));
+                () -> codec.readNdjson(
+                        new ByteArrayInputStream(bytes), bytes.length + 10L, EventAttributes.NONE, this::take));
         InputStream failing = new SequenceInputStream(new ByteArrayInputStream(bytes), failing());
         lines.clear();
-        refused(ErrorCode.INVALID_FORMAT, 1000, () -> codec.readNdjson(failing, -1, this::take));
+        refused(ErrorCode.INVALID_FORMAT, 1000, () -> codec.readNdjson(failing, -1, EventAttributes.NONE, this::take));
         assertThat(lines).hasSize(1000);
     }
 
@@ -264,7 +269,7 @@ class RawProduceTest {
         KeptlogException full = refused(
                 ErrorCode.NO_SPACE,
                 2000,
-                () -> codec.readNdjson(body, -1, batch -> {
+                () -> codec.readNdjson(body, -1, EventAttributes.NONE, batch -> {
                     if (seen.size() == 2) {
                         throw KeptlogException.retryable(ErrorCode.NO_SPACE, "full", 3);
                     }

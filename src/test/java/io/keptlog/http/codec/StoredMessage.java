@@ -58,7 +58,7 @@ public record StoredMessage(BigInteger id, int headersForm, String headersHex, S
     /** Whether the record has the checksum that it says. */
     public static boolean crcMatches(RecordReader reader) {
         long start = reader.headersPosition() - RecordLayout.HEADER_BYTES + RecordLayout.ID_LOW;
-        long end = reader.payloadPosition() + reader.payloadLength();
+        long end = reader.payloadPosition() + reader.payloadLength() + reader.attributesLength();
         var actual = new CRC32C();
         actual.update(reader.records().asSlice(start, end - start).asByteBuffer());
         return (int) actual.getValue() == reader.crc();

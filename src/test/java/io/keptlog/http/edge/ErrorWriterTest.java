@@ -43,6 +43,9 @@ class ErrorWriterTest {
             408: 408 request_timeout
             409: 409 sequence_gap, 409 sequence_reused, 409 producer_fenced
             412: 412 precondition_failed, 412 offset_mismatch
+            400: 400 invalid_cursor
+            422: 422 idempotency_key_reused
+            503: 503 upgrade_in_progress
             413: 413 payload_too_large
             414: 414 uri_too_long
             415: 415 unsupported_media_type

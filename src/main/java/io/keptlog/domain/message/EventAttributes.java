@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.domain.message;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a message has besides its payload and Iggy's user headers. The arrays are not copied and must not change.
+ *
+ * @param key null for a message without one; an empty key is a key
+ * @param headers in the order in which they were sent; a name may occur several times
+ */
+public record EventAttributes(byte @Nullable [] key, @Nullable String contentType, List<Header> headers) {
+    /** For the key, the content type, and each name and value of a header. */
+    public static final int VALUE_MAX_BYTES = 8 << 10;
+    /** For all of them together, as stored. */
+    public static final int MAX_BYTES = 128 << 10;
+
+    public static final EventAttributes NONE = new EventAttributes(null, null, List.of());
+
+    /** @throws KeptlogException INVALID_KEY_VALUE_LENGTH, INVALID_HEADER_VALUE, TOO_BIG_USER_HEADERS */
+    public EventAttributes {
+        headers = List.copyOf(headers);
+        if (key != null) {
+            requireShort(key.length, "A key", ErrorCode.INVALID_KEY_VALUE_LENGTH, "key");
+        }
+        if (contentType != null) {
+            requireShort(utf8(contentType).length, "A content type", ErrorCode.INVALID_HEADER_VALUE, "content_type");
+        }
+        if (storedLength(key, contentType, headers) > MAX_BYTES) {
+            throw new KeptlogException(
+                    ErrorCode.TOO_BIG_USER_HEADERS,
+                    "The key, the content type and the headers of an event can have at most " + MAX_BYTES
+                            + " bytes together.",
+                    "headers");
+        }
+    }
+
+    public record Header(byte[] name, byte[] value) {
+        /** @throws KeptlogException INVALID_HEADER_KEY, INVALID_HEADER_VALUE */
+        public Header {
+            requireShort(name.length, "A header's name", ErrorCode.INVALID_HEADER_KEY, "headers");
+            requireShort(value.length, "A header's value", ErrorCode.INVALID_HEADER_VALUE, "headers");
+        }
+    }
+
+    private static void requireShort(int length, String what, ErrorCode code, String field) {
+        if (length > VALUE_MAX_BYTES) {
+            throw new KeptlogException(
+                    code, what + " can have at most " + VALUE_MAX_BYTES + " bytes, not " + length + ".", field);
+        }
+    }
+
+    public EventAttributes withKey(byte @Nullable [] newKey) {
+        return new EventAttributes(newKey, contentType, headers);
+    }
+
+    public EventAttributes withContentType(@Nullable String newContentType) {
+        return new EventAttributes(key, newContentType, headers);
+    }
+
+    /** The bytes that these attributes add to a record. */
+    public int storedLength() {
+        return (int) storedLength(key, contentType, headers);
+    }
+
+    private static long storedLength(byte @Nullable [] key, @Nullable String contentType, List<Header> headers) {
+        int prefix = RecordLayout.ATTRIBUTE_PREFIX_BYTES;
+        long length = (key == null ? 0L : prefix + key.length)
+                + (contentType == null ? 0 : prefix + utf8(contentType).length);
+        for (Header header : headers) {
+            length += 2 * prefix + header.name.length + header.value.length;
+        }
+        return length;
+    }
+
+    /** The stored form; see {@link RecordLayout}. */
+    byte[] encode() {
+        ByteBuffer out = ByteBuffer.allocate(storedLength()).order(ByteOrder.LITTLE_ENDIAN);
+        if (key != null) {
+            put(out, RecordLayout.ATTRIBUTE_KEY, key);
+        }
+        if (contentType != null) {
+            put(out, RecordLayout.ATTRIBUTE_CONTENT_TYPE, utf8(contentType));
+        }
+        for (Header header : headers) {
+            put(out, RecordLayout.ATTRIBUTE_HEADER_NAME, header.name);
+            put(out, RecordLayout.ATTRIBUTE_HEADER_VALUE, header.value);
+        }
+        return out.array();
+    }
+
+    private static void put(ByteBuffer out, int type, byte[] value) {
+        out.put((byte) type).putChar((char) value.length).put(value);
+    }
+
+    private static byte[] utf8(String text) {
+        return text.getBytes(UTF_8);
+    }
+
+    /** Returns null if the bytes are not attributes. */
+    static @Nullable EventAttributes decode(byte[] stored) {
+        ByteBuffer in = ByteBuffer.wrap(stored).order(ByteOrder.LITTLE_ENDIAN);
+        byte[] key = null;
+        String contentType = null;
+        var headers = new ArrayList<Header>();
+        try {
+            while (in.hasRemaining()) {
+                int type = in.get();
+                byte[] value = value(in);
+                if (type == RecordLayout.ATTRIBUTE_KEY) {
+                    key = value;
+                } else if (type == RecordLayout.ATTRIBUTE_CONTENT_TYPE) {
+                    contentType = new String(value, UTF_8);
+                } else if (type == RecordLayout.ATTRIBUTE_HEADER_NAME
+                        && in.get() == RecordLayout.ATTRIBUTE_HEADER_VALUE) {
+                    headers.add(new Header(value, value(in)));
+                } else {
+                    return null;
+                }
+            }
+            return new EventAttributes(key, contentType, headers);
+        } catch (BufferUnderflowException | KeptlogException impossibleLength) {
+            return null;
+        }
+    }
+
+    private static byte[] value(ByteBuffer in) {
+        byte[] value = new byte[in.getChar()];
+        in.get(value);
+        return value;
+    }
+}

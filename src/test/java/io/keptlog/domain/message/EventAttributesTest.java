@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.domain.message;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.message.EventAttributes.Header;
+import io.keptlog.http.codec.StoredMessage;
+import io.keptlog.service.Refusal;
+import java.util.Collections;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class EventAttributesTest {
+    private static Header header(String name, String value) {
+        return new Header(name.getBytes(UTF_8), value.getBytes(UTF_8));
+    }
+
+    private static List<String> texts(List<Header> headers) {
+        return headers.stream()
+                .map(h -> new String(h.name(), UTF_8) + "=" + new String(h.value(), UTF_8))
+                .toList();
+    }
+
+    private static RecordReader first(BatchBuilder builder) {
+        var reader = new RecordReader(StoredMessage.runOf(builder.build(), 0, 0));
+        assertThat(reader.next()).isTrue();
+        return reader;
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1, 256, EventAttributes.VALUE_MAX_BYTES})
+    void anEmptyMessageKeepsValuesOfEveryLength(int length) {
+        String value = "v".repeat(length);
+        var builder = new BatchBuilder(new BufferPool(), 0);
+        builder.attributes(
+                new EventAttributes(value.getBytes(UTF_8), value, List.of(header("a", value), header("a", "2"))));
+        builder.begin();
+        builder.end(0, 1, 0);
+
+        RecordReader reader = first(builder);
+        assertThat(StoredMessage.crcMatches(reader)).isTrue();
+        assertThat(reader.payloadLength()).isZero();
+        assertThat(reader.key()).isEqualTo(value.getBytes(UTF_8));
+        assertThat(reader.attributes().contentType()).isEqualTo(value);
+        assertThat(texts(reader.attributes().headers())).containsExactly("a=" + value, "a=2");
+    }
+
+    @Test
+    void longerValuesAreRefused() {
+        byte[] most = new byte[EventAttributes.VALUE_MAX_BYTES];
+        Refusal.expect(
+                ErrorCode.INVALID_KEY_VALUE_LENGTH, () -> EventAttributes.NONE.withKey(new byte[most.length + 1]));
+        Refusal.expect(
+                ErrorCode.TOO_BIG_USER_HEADERS,
+                () -> new EventAttributes(null, null, Collections.nCopies(8, new Header(most, most))));
+    }
+
+    @Test
+    void typedUserHeadersBecomeText() {
+        var builder = new BatchBuilder(new BufferPool(), 0);
+        builder.begin();
+        for (HeaderKind kind : List.of(HeaderKind.INT16, HeaderKind.UINT16, HeaderKind.BOOL)) {
+            builder.headerPart(HeaderKind.STRING, new byte[] {'n'}, 0, 1);
+            builder.headerPart(kind, new byte[] {-2, -1}, 0, kind == HeaderKind.BOOL ? 1 : 2);
+        }
+        builder.end(0, 1, 0);
+        assertThat(texts(first(builder).userHeadersAsText())).containsExactly("n=-2", "n=65534", "n=true");
+    }
+
+    @Test
+    void onlyHeadersThatFitBecomeUserHeaders() {
+        byte[] shown = UserHeaderForms.asUserHeaders(
+                List.of(header("empty", ""), header("long", "x".repeat(256)), header("fits", "y".repeat(255))));
+        assertThat(texts(UserHeaderForms.asEventHeaders(shown))).containsExactly("fits=" + "y".repeat(255));
+    }
+}
