@@ -6,6 +6,7 @@
 #   kubectl -n keptlog apply -f docs/kubernetes-cluster.yaml
 #
 # Before production, set the storage classes, sizes and memory limits, and the number of bookies: at least E + 1 of your largest stream.
+# Metrics need a login: docs/kubernetes-monitoring.yaml has the scrape.
 apiVersion: v1
 kind: Service
 metadata:
@@ -61,6 +62,7 @@ spec:
       labels: {app: zookeeper}
     spec:
       automountServiceAccountToken: false
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -175,6 +177,7 @@ spec:
     spec:
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10000
@@ -255,6 +258,7 @@ spec:
       labels: {app: autorecovery}
     spec:
       automountServiceAccountToken: false
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10000
@@ -328,13 +332,10 @@ spec:
   template:
     metadata:
       labels: {app: keptlog}
-      annotations:
-        prometheus.io/scrape: "true"
-        prometheus.io/port: "3000"
-        prometheus.io/path: /actuator/prometheus
     spec:
       terminationGracePeriodSeconds: 30
       automountServiceAccountToken: false
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -386,8 +387,9 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          # Not /actuator/health/readiness, which is DOWN when nothing can be written, although readers can go on.
           readinessProbe:
-            httpGet: {path: /actuator/health/readiness, port: http}
+            httpGet: {path: /actuator/health/serving, port: http}
             periodSeconds: 5
             timeoutSeconds: 3
           volumeMounts:

@@ -3,6 +3,7 @@
 # kubectl apply -f docs/kubernetes.yaml
 #
 # A single node is one pod; more replicas don't share its data. For copies on several machines, run a cluster (docs/cluster.md).
+# Metrics need a login: docs/kubernetes-monitoring.yaml has the scrape.
 apiVersion: v1
 kind: Service
 metadata:
@@ -35,14 +36,11 @@ spec:
   template:
     metadata:
       labels: {app: keptlog}
-      annotations:
-        prometheus.io/scrape: "true"
-        prometheus.io/port: "3000"
-        prometheus.io/path: /actuator/prometheus
     spec:
       # A graceful shutdown takes at most 8 s. A kill after that is a crash of the process, which loses nothing acknowledged.
       terminationGracePeriodSeconds: 15
       automountServiceAccountToken: false
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -79,8 +77,9 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          # Not /actuator/health/readiness, which is DOWN when nothing can be written, although readers can go on.
           readinessProbe:
-            httpGet: {path: /actuator/health/readiness, port: http}
+            httpGet: {path: /actuator/health/serving, port: http}
             periodSeconds: 5
             timeoutSeconds: 3
           volumeMounts:

@@ -12,7 +12,6 @@ spring:
       - org.springframework.boot.autoconfigure.task.TaskSchedulingAutoConfiguration
       - org.springframework.boot.micrometer.metrics.autoconfigure.task.TaskExecutorMetricsAutoConfiguration
       - org.springframework.boot.micrometer.observation.autoconfigure.ScheduledTasksObservationAutoConfiguration
-      - org.springframework.boot.tomcat.autoconfigure.metrics.TomcatMetricsAutoConfiguration
   main:
     banner-mode: "off"
   threads:
@@ -91,6 +90,13 @@ management:
           include: livenessState
         readiness:
           include: readinessState,writable
+        # For load balancers: a server that cannot write still serves its readers.
+        serving:
+          include: readinessState,connected
+  metrics:
+    observations:
+      # http_server_requests_active. Produce and poll are not observed, so it costs them nothing.
+      include-active-long-task-timer: true
   health:
     diskspace:
       enabled: false
@@ -110,6 +116,9 @@ springdoc:
       enabled: true
   swagger-ui:
     path: /swagger-ui.html
+    # Relative to the page, so that it works below a proxy's prefix.
+    config-url: ../v3/api-docs/swagger-config
+    url: ../v3/api-docs
     operations-sorter: alpha
     try-it-out-enabled: true
     display-request-duration: true

@@ -10,8 +10,9 @@ info:
     with receipts, barriers and recovery reports added. To try the examples, log in with "Authorize", then create the stream and the topic, and send a message.
     This page rounds numbers above 2^53 in responses, such as message IDs; curl and the console show all digits.
   license: {name: Apache-2.0, url: https://www.apache.org/licenses/LICENSE-2.0}
+# Relative to /v3/api-docs, so that it holds below a proxy's prefix.
 servers:
-  - {url: /}
+  - {url: ..}
 security:
   - {bearer: []}
   - {basic: []}

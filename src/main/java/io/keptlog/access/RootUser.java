@@ -3,6 +3,7 @@ package io.keptlog.access;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.SavedText;
 import io.keptlog.service.UserService;
 import java.security.SecureRandom;
 import java.util.Base64;
@@ -24,8 +25,13 @@ public final class RootUser {
     private static final String DEFAULT_NAME = "iggy";
     private static final int PASSWORD_BYTES = 18;
 
-    /** Configured username and password. */
+    /** Configured username and password, without the line ends that they bring along from a file or a script. */
     public record Credentials(String username, String password) {
+        public Credentials {
+            username = SavedText.value(username);
+            password = SavedText.value(password);
+        }
+
         @Override
         public String toString() {
             return "Credentials[" + username + "]";
@@ -37,7 +43,7 @@ public final class RootUser {
     /**
      * @param given null = generate a password
      * @param serverUri the server's address, for the example in the log
-     * @throws KeptlogException INVALID_USERNAME, INVALID_PASSWORD, NO_SPACE: no user was created
+     * @throws KeptlogException INVALID_CONFIGURATION, INVALID_USERNAME, INVALID_PASSWORD, NO_SPACE: no user was created
      */
     public static void ensure(UserService users, @Nullable Credentials given, String serverUri) {
         try {
@@ -52,8 +58,16 @@ public final class RootUser {
 
     private static void create(UserService users, @Nullable Credentials given, String serverUri) {
         if (given != null) {
+            // Later starts do not use these settings, so they do not fail for them.
+            if (users.isEmpty()) {
+                requireAsTyped("username", given.username());
+                requireAsTyped("password", given.password());
+            }
             if (users.createRoot(given.username(), given.password())) {
                 LOG.info("First start: created user '{}' with the configured password.", given.username());
+                if (given.password().matches("\\s.*|.*\\s|\".*\"|'.*'")) {
+                    LOG.warn("The configured password has spaces or quotes around it. They are part of the password.");
+                }
             } else if (users.findByName(given.username()) == null) {
                 LOG.warn(
                         "User '{}' does not exist. KEPTLOG_ROOT_USERNAME and KEPTLOG_ROOT_PASSWORD only create the"
@@ -74,6 +88,22 @@ public final class RootUser {
                     password,
                     serverUri);
         }
+    }
+
+    private static void requireAsTyped(String what, String value) {
+        String why;
+        if (value.isEmpty()) {
+            why = "is empty. In YAML, put it in single quotes if it begins with # or &, or is null or ~.";
+        } else if (value.indexOf('\uFFFD') >= 0) {
+            why = "has characters that could not be decoded. Give it in UTF-8, and set LANG=C.UTF-8.";
+        } else if (value.chars().anyMatch(Character::isISOControl)) {
+            why = "has a line break or another control character. In a .properties file, and between double quotes in"
+                    + " YAML, write a backslash twice.";
+        } else {
+            return;
+        }
+        throw new KeptlogException(
+                ErrorCode.INVALID_CONFIGURATION, "The first user's " + what + " (keptlog.root-" + what + ") " + why);
     }
 
     public static String randomPassword() {

@@ -36,6 +36,7 @@ import java.io.UncheckedIOException;
 import java.net.HttpURLConnection;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.OptionalInt;
 import java.util.SequencedMap;
@@ -100,6 +101,8 @@ public final class Commands {
 
     /** Runs a command and ends the process. Returns when there are only settings, or nothing, which means the server. */
     public static void main(String... arguments) {
+        // Libraries put numbers into names too: BookKeeper into the paths of its ledgers.
+        Locale.setDefault(Locale.US);
         if (!isServer(arguments)) {
             StandardOutput.install();
             // A prompt would garble the line that the shell is completing.

@@ -26,7 +26,6 @@ import java.util.Set;
 import java.util.UUID;
 import javax.crypto.spec.SecretKeySpec;
 import org.springframework.boot.ssl.SslBundles;
-import org.springframework.boot.ssl.SslManagerBundle;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
@@ -85,7 +84,7 @@ public class ClusterConfiguration {
                     peer(cluster, bundles),
                     cluster.bookieSslBundle() == null
                             ? null
-                            : bundles.getBundle(cluster.bookieSslBundle()).createSslContext(),
+                            : RenewedManagers.context(bundles, cluster.bookieSslBundle()),
                     new QuorumPolicy(cluster.ensembleSize(), cluster.writeQuorum(), cluster.ackQuorum()),
                     cluster.sessionTimeout(),
                     properties.writeTimeout(),
@@ -120,18 +119,18 @@ public class ClusterConfiguration {
         if (cluster.peerSslBundle() == null) {
             return PeerEndpoint.withoutTls(cluster.peerHost(), cluster.peerPort());
         }
-        SslManagerBundle managers = bundles.getBundle(cluster.peerSslBundle()).getManagers();
+        var managers = new RenewedManagers(bundles, cluster.peerSslBundle());
         return new PeerEndpoint(
                 cluster.peerHost(),
                 cluster.peerPort(),
                 TlsServerCredentials.newBuilder()
-                        .keyManager(managers.getKeyManagers())
-                        .trustManager(managers.getTrustManagers())
+                        .keyManager(managers.keys())
+                        .trustManager(managers.trust())
                         .clientAuth(TlsServerCredentials.ClientAuth.REQUIRE)
                         .build(),
                 TlsChannelCredentials.newBuilder()
-                        .keyManager(managers.getKeyManagers())
-                        .trustManager(managers.getTrustManagers())
+                        .keyManager(managers.keys())
+                        .trustManager(managers.trust())
                         .build());
     }
 

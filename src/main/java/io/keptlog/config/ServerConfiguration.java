@@ -113,6 +113,7 @@ import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
     HealthService.class,
     PollWriter.class,
     LocalHostProbe.class,
+    CertificateRenewal.class,
     LiveReadersLifecycle.class,
     ReadyNote.class
 })
@@ -181,14 +182,19 @@ public class ServerConfiguration {
             if (properties.rootUsername() != null && properties.rootPassword() != null) {
                 return new RootUser.Credentials(properties.rootUsername(), properties.rootPassword());
             }
-            String username = environment.getProperty("IGGY_ROOT_USERNAME");
-            String password = environment.getProperty("IGGY_ROOT_PASSWORD");
+            String username = variable(environment, "IGGY_ROOT_USERNAME");
+            String password = variable(environment, "IGGY_ROOT_PASSWORD");
             if ((username == null) != (password == null)) {
                 throw new KeptlogException(
                         ErrorCode.INVALID_CONFIGURATION,
                         "Only one of IGGY_ROOT_USERNAME and IGGY_ROOT_PASSWORD is set. Set both or neither.");
             }
             return username == null || password == null ? null : new RootUser.Credentials(username, password);
+        }
+
+        /** Leaves a {@code ${…}} that names nothing as it is, as Spring does for other settings. */
+        private static @Nullable String variable(Environment environment, String name) {
+            return environment.containsProperty(name) ? environment.resolvePlaceholders("${" + name + "}") : null;
         }
     }
 

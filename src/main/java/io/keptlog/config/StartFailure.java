@@ -3,6 +3,7 @@ package io.keptlog.config;
 
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
+import java.io.FileNotFoundException;
 import java.io.UncheckedIOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileAlreadyExistsException;
@@ -73,9 +74,8 @@ public final class StartFailure {
             case ConfigDataException e -> Optional.ofNullable(e.getMessage());
             case FileSystemException e -> Optional.of(file(e));
             case UncheckedIOException e -> Optional.ofNullable(e.getCause()).map(Throwable::getMessage);
-            default -> cause.getClass().getName().startsWith("org.yaml.snakeyaml")
-                    ? Optional.of("A configuration file is not valid YAML: " + cause.getMessage())
-                    : Optional.empty();
+            case FileNotFoundException e -> Optional.of("Cannot read " + e.getMessage() + ".");
+            default -> Optional.empty();
         };
     }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.config;
 
+import io.keptlog.config.settings.FormerDataDirectory;
+import io.keptlog.config.settings.SettingsSources;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import java.lang.reflect.RecordComponent;
@@ -11,6 +13,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import org.apache.commons.text.similarity.LevenshteinDistance;
+import org.slf4j.LoggerFactory;
 import org.springframework.boot.autoconfigure.ssl.PemSslBundleProperties;
 import org.springframework.boot.context.event.ApplicationEnvironmentPreparedEvent;
 import org.springframework.boot.context.properties.bind.Bindable;
@@ -67,7 +70,10 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
 
     @Override
     public void onApplicationEvent(ApplicationEnvironmentPreparedEvent event) {
+        LoggerFactory.getLogger("io.keptlog.Keptlog")
+                .info("Settings: files={}", SettingsSources.files(event.getEnvironment()));
         check(event.getEnvironment());
+        FormerDataDirectory.check(event.getEnvironment(), ClusterConfiguration.METADATA_URI);
         verifyTlsKeys(event.getEnvironment());
     }
 
@@ -107,6 +113,7 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
         String list = upper.replaceFirst("_\\d+$", "");
         if (upper.startsWith("KEPTLOG_")
                 && !OF_COMMANDS.contains(upper)
+                && !upper.equals(SettingsSources.DEFAULT_DATA_DIR)
                 && known.stream().noneMatch(k -> list.equals(variable(k)) || list.equals(variable(plain(k))))) {
             throw unknown("environment variable " + name, name);
         }

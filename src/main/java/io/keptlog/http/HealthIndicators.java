@@ -15,7 +15,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 
 /**
- * The components of {@code /actuator/health}, each named after its bean. Only {@code storage} and {@code writable} can be DOWN: the others
+ * The components of {@code /actuator/health}, each named after its bean. Only {@code storage}, {@code writable} and {@code connected} can be DOWN: the others
  * report what somebody should look at, while the server serves as before.
  */
 @Configuration(proxyBeanMethods = false)
@@ -27,6 +27,12 @@ class HealthIndicators {
     @Bean
     HealthIndicator writableHealthIndicator(HealthService health) {
         return () -> health.isWritable() ? Health.up().build() : Health.down().build();
+    }
+
+    /** DOWN on a broker that is cut off from its cluster; always UP on a single node. */
+    @Bean
+    HealthIndicator connectedHealthIndicator(HealthService health) {
+        return () -> health.isConnected() ? Health.up().build() : Health.down().build();
     }
 
     /** DOWN while any part of the storage is fenced or damaged. */

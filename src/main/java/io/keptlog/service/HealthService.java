@@ -89,10 +89,15 @@ public final class HealthService implements ExplainService.Problems {
                 : " When you have dealt with it, run: keptlog recovery resolve " + kept.id();
     }
 
+    /** False while the server as a whole cannot reach its store, so that clients are better off with another one. */
+    public boolean isConnected() {
+        return faults().stream().noneMatch(Fault::blocksWrites);
+    }
+
     /** Whether at least one partition accepts writes; true for a server that has no partitions yet. */
     public boolean isWritable() {
         var open = logs.all();
-        return faults().stream().noneMatch(Fault::blocksWrites)
+        return isConnected()
                 && (open.isEmpty() || open.stream().anyMatch(log -> log.status().state() == LogStatus.State.OPEN));
     }
 

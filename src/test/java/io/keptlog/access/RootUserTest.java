@@ -2,12 +2,16 @@
 package io.keptlog.access;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.keptlog.service.UserService;
 import io.keptlog.storage.InMemoryCatalog;
 import java.time.InstantSource;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 
@@ -31,5 +35,15 @@ class RootUserTest {
                 .contains("User 'second' does not exist")
                 .contains("KEPTLOG_DATA_DIR")
                 .doesNotContain("a password");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"'',is empty", "'two\nlines',line break", "geh\uFFFDim,LANG=C.UTF-8"})
+    void aPasswordThatNobodyTypedStopsOnlyTheFirstStart(String password, String cause) {
+        var given = new RootUser.Credentials("root", password);
+        assertThatThrownBy(() -> RootUser.ensure(users, given, "")).hasMessageContainingAll("root-password", cause);
+        assertThat(users.isEmpty()).isTrue();
+        start("root");
+        assertThatCode(() -> RootUser.ensure(users, given, "")).doesNotThrowAnyException();
     }
 }

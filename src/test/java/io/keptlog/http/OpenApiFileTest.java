@@ -3,6 +3,7 @@ package io.keptlog.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -44,6 +45,8 @@ class OpenApiFileTest {
         String generated = read("/v3/api-docs.yaml");
         assertThat(generated).startsWith("openapi: 3.1.0");
         assertThat(read("/v3/api-docs.yaml")).isEqualTo(generated);
+        // The file does not lie below /v3/.
+        generated = generated.replace("\n- url: ..\n", "\n- url: /\n");
         if (System.getProperty("openapi.write") != null) {
             Files.writeString(FILE, generated);
         }
@@ -105,7 +108,9 @@ class OpenApiFileTest {
                     }
                 }));
         assertThat(wrong).isEmpty();
-        assertThat(api.at("/servers/0/url").asString()).isEqualTo("/");
+        assertThat(URI.create("https://example.org/log/v3/api-docs")
+                        .resolve(api.at("/servers/0/url").asString()))
+                .hasToString("https://example.org/log/");
         assertThat(api.at("/components/securitySchemes").propertyNames()).containsExactlyInAnyOrder("basic", "bearer");
         // Generators of clients turn such a maximum into -1, and their clients then refuse every number.
         assertThat(api.toString()).doesNotContain("\"maximum\":18446744073709551615");
@@ -162,7 +167,7 @@ class OpenApiFileTest {
                         .andReturn()
                         .getResponse()
                         .getRedirectedUrl())
-                .endsWith("/swagger-ui/index.html");
+                .isEqualTo("swagger-ui/index.html");
         assertThat(read("/swagger-ui/index.html")).contains("swagger-ui");
     }
 }

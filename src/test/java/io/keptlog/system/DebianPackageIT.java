@@ -40,11 +40,12 @@ class DebianPackageIT {
             """
             set -eu
             export KEPTLOG_CLIENT_URL="http://127.0.0.1:$PORT" KEPTLOG_CLIENT_USERNAME=root KEPTLOG_CLIENT_PASSWORD=choose-one
-            export KEPTLOG_ROOT_USERNAME=root KEPTLOG_ROOT_PASSWORD=choose-one SERVER_PORT="$PORT" KEPTLOG_DATA_DIR=/var/lib/keptlog
+            export KEPTLOG_ROOT_USERNAME=root KEPTLOG_ROOT_PASSWORD=choose-one SERVER_PORT="$PORT"
 
             # Runs what the unit runs, as its user, and a command beside it.
             with_server() {
-                setpriv --reuid keptlog --regid keptlog --init-groups $(sed -n 's/^ExecStart=//p' /usr/lib/systemd/system/keptlog.service) > /tmp/log 2>&1 &
+                setpriv --reuid keptlog --regid keptlog --init-groups env $(sed -n 's/^Environment=//p' /usr/lib/systemd/system/keptlog.service) \\
+                    $(sed -n 's/^ExecStart=//p' /usr/lib/systemd/system/keptlog.service) > /tmp/log 2>&1 &
                 server=$!
                 for i in $(seq 120); do
                     keptlog health > /dev/null 2>&1 && break

@@ -58,6 +58,8 @@ final class ChildProcess implements AutoCloseable {
         ManagementFactory.getRuntimeMXBean().getInputArguments().stream()
                 .filter(option -> option.startsWith("-XX:AOTCache=") || option.startsWith("-XX:TieredStopAtLevel="))
                 .forEach(command::add);
+        // The settings beside the jar are those of the real server.
+        command.add("-Dio.keptlog.jar=");
         command.addAll(jvmOptions);
         String classPath = System.getProperty("java.class.path", "");
         boolean isJar = classPath.endsWith(".jar") && !classPath.contains(File.pathSeparator);

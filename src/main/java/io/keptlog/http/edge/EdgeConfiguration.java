@@ -70,7 +70,7 @@ public class EdgeConfiguration implements WebMvcConfigurer {
     private static final int UNREAD_BODY_MAX_MILLIS = 10_000;
 
     /** After Spring Security (−100), so that the caller is known. */
-    private static final int AFTER_SECURITY = 0;
+    static final int AFTER_SECURITY = 0;
 
     @Bean
     WebServerFactoryCustomizer<TomcatServletWebServerFactory> tomcatForTheContract(

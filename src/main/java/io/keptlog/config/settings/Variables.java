@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.config.settings;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.keptlog.domain.SavedText;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.springframework.boot.env.PropertySourceInfo;
+import org.springframework.boot.origin.Origin;
+import org.springframework.boot.origin.OriginLookup;
+import org.springframework.boot.origin.SystemEnvironmentOrigin;
+import org.springframework.core.env.PropertySource;
+import org.springframework.core.env.SystemEnvironmentPropertySource;
+
+/**
+ * The environment variables without the links that Kubernetes adds for each Service, and without the line ends and byte order marks that
+ * values bring along from files.
+ */
+final class Variables extends SystemEnvironmentPropertySource
+        implements OriginLookup<String>, PropertySourceInfo, Reread {
+    /** Links of other Services look like no setting, and stay for placeholders. */
+    private static final Pattern LIKE_A_SETTING =
+            Pattern.compile("(KEPTLOG|SERVER|SPRING|SPRINGDOC|MANAGEMENT|LOGGING)_.*");
+
+    private static final Pattern LINK =
+            Pattern.compile(".*_(SERVICE_HOST|SERVICE_PORT(_.+)?|PORT_[0-9]+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?)");
+    /** Only its value tells the link NAME_PORT from a setting such as SERVER_PORT. */
+    private static final Pattern LINK_ADDRESS = Pattern.compile("(tcp|udp|sctp)://.*");
+
+    private static final Path OF_PROCESS = Path.of("/proc/self/environ");
+
+    private final SystemEnvironmentPropertySource given;
+
+    Variables(SystemEnvironmentPropertySource given) {
+        super(given.getName(), cleaned(given.getSource()));
+        this.given = given;
+    }
+
+    private static Map<String, Object> cleaned(Map<String, Object> given) {
+        Map<String, Object> variables = new LinkedHashMap<>();
+        given.forEach((name, value) -> {
+            if (!isServiceLink(name, value.toString())) {
+                variables.put(name, SavedText.value(decoded(name, value.toString())));
+            }
+        });
+        return variables;
+    }
+
+    private static boolean isServiceLink(String name, String value) {
+        return LIKE_A_SETTING.matcher(name).matches()
+                && (LINK.matcher(name).matches()
+                        || (name.endsWith("_PORT")
+                                && LINK_ADDRESS.matcher(value).matches()));
+    }
+
+    /** Without LANG, as in most containers, Java replaces every byte that is not ASCII. Linux still has the bytes. */
+    private static String decoded(String name, String value) {
+        if (value.indexOf('\uFFFD') < 0 || !Files.isReadable(OF_PROCESS)) {
+            return value;
+        }
+        try {
+            return Stream.of(new String(Files.readAllBytes(OF_PROCESS), UTF_8).split("\0"))
+                    .filter(entry -> entry.startsWith(name + "="))
+                    .map(entry -> entry.substring(name.length() + 1))
+                    .findFirst()
+                    .orElse(value);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    @Override
+    public PropertySource<?> literal() {
+        return given;
+    }
+
+    @Override
+    public @Nullable Origin getOrigin(String name) {
+        String variable = resolvePropertyName(name);
+        return getSource().containsKey(variable) ? new SystemEnvironmentOrigin(variable) : null;
+    }
+
+    @Override
+    public boolean isImmutable() {
+        return true;
+    }
+}

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.Keptlog;
+import io.keptlog.cluster.LocalCluster;
+import io.keptlog.system.harness.Client;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.springframework.boot.SpringApplication;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.core.env.StandardEnvironment;
+import org.springframework.core.env.SystemEnvironmentPropertySource;
+import org.yaml.snakeyaml.Yaml;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/** Starts the server with the variables that a manifest and the kubelet give it, even with service links, and asks it what they would ask. */
+class KubernetesTest {
+    @TempDir
+    Path directory;
+
+    @Test
+    void aSingleNodeStartsAndAnswersItsProbesAndItsScrape() throws IOException {
+        check("docs/kubernetes.yaml", Map.of("KEPTLOG_DATA_DIR", directory.toString()));
+    }
+
+    @Test
+    @Tag("long")
+    void aBrokerStartsAndAnswersItsProbesAndItsScrape() throws Exception {
+        try (var cluster = new LocalCluster(directory, 0)) {
+            check(
+                    "docs/kubernetes-cluster.yaml",
+                    Map.of(
+                            "KEPTLOG_CLUSTER_METADATA_URI", cluster.metadataUri(),
+                            "KEPTLOG_CLUSTER_PEER_PORT", "0",
+                            "KEPTLOG_CLUSTER_SESSION_TIMEOUT", "30s"));
+        }
+    }
+
+    /** @param local directories, addresses and ports for this machine */
+    private static void check(String file, Map<String, String> local) throws IOException {
+        List<JsonNode> manifests = read(file);
+        JsonNode pod = manifests.stream()
+                .map(manifest -> manifest.at("/spec/template"))
+                .filter(template ->
+                        template.at("/metadata/labels/app").asString("").equals("keptlog"))
+                .findFirst()
+                .orElseThrow();
+        assertThat(pod.at("/spec/enableServiceLinks").asBoolean(true)).isFalse();
+        JsonNode container = pod.at("/spec/containers/0");
+        Map<String, Object> variables = new HashMap<>(Map.of("SERVER_PORT", "0"));
+        addLinks("kubernetes", "https", 443, variables);
+        manifests.stream()
+                .filter(manifest -> manifest.path("kind").asString().equals("Service"))
+                .filter(service -> !service.at("/spec/clusterIP").asString("").equals("None"))
+                .forEach(service -> addLinks(
+                        service.at("/metadata/name").asString(),
+                        service.at("/spec/ports/0/name").asString(),
+                        service.at("/spec/ports/0/port").asInt(),
+                        variables));
+        container.path("env").forEach(entry -> variables.put(entry.path("name").asString(), value(entry)));
+        variables.putAll(local);
+        assertThat(variables).containsKey("KEPTLOG_PORT_3000_TCP_PROTO");
+
+        try (ConfigurableApplicationContext server = start(variables)) {
+            var root = new Client("http://127.0.0.1:" + server.getEnvironment().getProperty("local.server.port"));
+            for (String probe : List.of("startupProbe", "livenessProbe", "readinessProbe")) {
+                root.as(null)
+                        .get(container.at("/" + probe + "/httpGet/path").asString())
+                        .expect(200);
+            }
+            JsonNode monitor =
+                    read("docs/kubernetes-monitoring.yaml").getFirst().path("spec");
+            assertThat(monitor.at("/selector/matchLabels")).isEqualTo(pod.at("/metadata/labels"));
+            assertThat(monitor.at("/podMetricsEndpoints/0/port")).isEqualTo(container.at("/ports/0/name"));
+            root.post(
+                            "/users",
+                            "{'username':'prometheus','password':'scrape','status':'active',"
+                                    + "'permissions':{'global':{'read_servers':true}}}")
+                    .expect(200);
+            root.as("prometheus", "scrape")
+                    .get(monitor.at("/podMetricsEndpoints/0/path").asString())
+                    .expect(200);
+        }
+    }
+
+    private static List<JsonNode> read(String file) throws IOException {
+        List<JsonNode> manifests = new ArrayList<>();
+        new Yaml()
+                .loadAll(Files.readString(Path.of(file)))
+                .forEach(manifest -> manifests.add(JsonMapper.shared().valueToTree(manifest)));
+        return manifests;
+    }
+
+    private static void addLinks(String service, String portName, int port, Map<String, Object> variables) {
+        String name = service.toUpperCase(Locale.ROOT).replace('-', '_');
+        String link = name + "_PORT_" + port + "_TCP";
+        variables.put(name + "_SERVICE_HOST", "10.96.0.7");
+        variables.put(name + "_SERVICE_PORT", "" + port);
+        variables.put(name + "_SERVICE_PORT_" + portName.toUpperCase(Locale.ROOT), "" + port);
+        variables.put(name + "_PORT", "tcp://10.96.0.7:" + port);
+        variables.put(link, "tcp://10.96.0.7:" + port);
+        variables.put(link + "_PROTO", "tcp");
+        variables.put(link + "_PORT", "" + port);
+        variables.put(link + "_ADDR", "10.96.0.7");
+    }
+
+    /** The secret was made from files, so its values end with a newline. */
+    private static String value(JsonNode entry) {
+        return switch (entry.at("/valueFrom/secretKeyRef/key").asString("")) {
+            case "username" -> Client.USERNAME + "\n";
+            case "password" -> Client.PASSWORD + "\n";
+            default -> entry.path("value")
+                    .asString("of the pod")
+                    .replace("$(POD_NAME)", "broker-0")
+                    .replace("$(POD_IP)", "127.0.0.1");
+        };
+    }
+
+    private static ConfigurableApplicationContext start(Map<String, Object> variables) {
+        var environment = new StandardEnvironment();
+        String name = StandardEnvironment.SYSTEM_ENVIRONMENT_PROPERTY_SOURCE_NAME;
+        environment.getPropertySources().replace(name, new SystemEnvironmentPropertySource(name, variables));
+        SpringApplication application = Keptlog.application();
+        application.setEnvironment(environment);
+        return application.run();
+    }
+}
