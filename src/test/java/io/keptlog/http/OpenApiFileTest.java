@@ -116,6 +116,7 @@ class OpenApiFileTest {
         assertThat(api.toString()).doesNotContain("\"maximum\":18446744073709551615");
     }
 
+    // Reported elsewhere: springdoc #1559.
     @Test
     void everyOperationHasAStableNameASummaryAndExamples() throws Exception {
         JsonNode api = JsonMapper.shared().readTree(read("/v3/api-docs"));

@@ -96,6 +96,7 @@ class PollWriterTest {
         }
     }
 
+    // Reported elsewhere: redpanda console #630, jikkou PR 794.
     @Test
     void offsetsAndIdsAboveTwoToThe53AreBareExactNumbers() {
         long[] values = {0, 1, 9, 10, (1L << 53) + 1, Long.MAX_VALUE, Long.MIN_VALUE, -1};
@@ -184,6 +185,7 @@ class PollWriterTest {
         }
     }
 
+    // Reported elsewhere: redpanda #21557.
     @Test
     void payloadsOfEverySizeComeBackFromMemoryOutsideTheHeapInSeveralRuns() {
         long seed = System.nanoTime();

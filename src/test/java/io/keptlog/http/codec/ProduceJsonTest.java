@@ -83,6 +83,7 @@ class ProduceJsonTest {
 
     // --- payloads ---
 
+    // Reported elsewhere: strimzi #461.
     @Test
     void payloadsOfEveryLengthRoundTripAlsoAcrossDecoderChunks() {
         for (int length : new int[] {1, 2, 3, 4, 5, 100, 49_151, 49_152, 49_153, 98_304, 98_305, 1_000_000}) {
