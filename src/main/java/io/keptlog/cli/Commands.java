@@ -79,6 +79,7 @@ public final class Commands {
         COMMANDS.put("profile", ProfileCommand.class);
         COMMANDS.put("completion", CompletionCommand.class);
         COMMANDS.put("complete", CompletionCommand.Complete.class);
+        COMMANDS.put("generate-completion", CompletionCommand.Generate.class);
         COMMANDS.put("health", HealthCommand.class);
         COMMANDS.put("verify", VerifyCommand.class);
         COMMANDS.put("dump", DumpCommand.class);

@@ -4,6 +4,7 @@ package io.keptlog.cli;
 import io.keptlog.cli.client.Profiles;
 import io.keptlog.cli.client.ServerClient;
 import io.keptlog.cli.client.ServerOptions;
+import io.keptlog.cli.terminal.Output;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -11,6 +12,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import picocli.AutoComplete;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -95,6 +97,18 @@ final class CompletionCommand implements Callable<Integer> {
     public Integer call() {
         System.out.print(shell.script);
         return 0;
+    }
+
+    /** The command of release 44c1b32. Its one script serves bash and zsh, and completes no names. */
+    @Command(name = "generate-completion", hidden = true, description = "Use 'keptlog completion' instead.")
+    static final class Generate implements Callable<Integer> {
+        @Override
+        public Integer call() {
+            Output.warn(
+                    "generate-completion is deprecated. Use 'keptlog completion bash' or 'keptlog completion zsh'.");
+            System.out.println(AutoComplete.bash("keptlog", Commands.commands()));
+            return 0;
+        }
     }
 
     /** Prints what the last of these words can be, one a line. Prints nothing when the server gives no names. Where a file is expected, the exit code tells the shell to complete it. */

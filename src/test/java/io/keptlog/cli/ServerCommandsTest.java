@@ -9,9 +9,7 @@ import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import io.keptlog.cli.client.ServerClient;
 import io.keptlog.cli.terminal.Output;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.PrintStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -60,6 +58,7 @@ class ServerCommandsTest {
     private final Map<String, Reply> replies = new LinkedHashMap<>();
     private final List<Map.Entry<String, Reply>> singleReplies = new CopyOnWriteArrayList<>();
     private final List<JsonNode> sent = new CopyOnWriteArrayList<>();
+    private final List<String> warnings = new CopyOnWriteArrayList<>();
     private HttpServer server;
     private Path directory;
 
@@ -418,11 +417,32 @@ class ServerCommandsTest {
     }
 
     @Test
-    void anEmptyPermissionFileAndContradictingLevelsAreRefusedBeforeAnythingIsSent() throws IOException {
+    void eachWarningOfTheServerIsShownOnceOnStandardError() throws IOException {
+        warnings.addAll(List.of("odd; reason=\"One, two.\", other; reason=\"Three.\"", "ack_quorum_one"));
+        reply("kind=", 200, NEWEST);
+        reply("/streams$", 200, "[]");
+        Run tail = run("tail shop orders --from first --count 2");
+        assertThat(tail.out()).isEqualTo("rain\nrain\n");
+        for (Run one : List.of(tail, run("stream list -o json"), run("stream create shop"))) {
+            assertThat(one.err())
+                    .contains("Warning: One, two. (odd)\n", "Warning: Three. (other)\n", "Warning: One bookie's copy")
+                    .hasLineCount(3);
+        }
+    }
+
+    /** A script that calls a command often uses up its failed logins with the first reading. */
+    @Test
+    void theOtherReadingOfAPasswordIsAlsoTriedAfterTooManyFailedLogins() throws IOException {
+        reply("/streams$", 200, "[]");
+        singleReplies.add(Map.entry("/streams$", new Reply(429, "{}")));
+        assertThat(runAlone("stream list --password-file " + file("\uFEFFsecret") + " --url " + url())
+                        .exitCode())
+                .isZero();
+    }
+
+    @Test
+    void anEmptyPermissionFileIsRefusedBeforeAnythingIsSent() throws IOException {
         assertThat(run("user permissions alice " + file("")).err()).contains("must contain a JSON object");
-        assertThat(run("topic create s t -c durability=persisted --durability replicated")
-                        .err())
-                .contains("two values");
         assertThat(sent).isEmpty();
     }
 
@@ -498,6 +518,7 @@ class ServerCommandsTest {
             return;
         }
         if (reply.status() != BREAK) {
+            warnings.forEach(one -> exchange.getResponseHeaders().add("Keptlog-Warning", one));
             exchange.sendResponseHeaders(reply.status(), 0);
             exchange.getResponseBody().write(reply.body().getBytes(UTF_8));
         }
@@ -529,17 +550,7 @@ class ServerCommandsTest {
     }
 
     private static Run runAlone(String command) {
-        PrintStream outBefore = System.out;
-        PrintStream errBefore = System.err;
-        var out = new ByteArrayOutputStream();
-        var err = new ByteArrayOutputStream();
-        System.setOut(new PrintStream(out, true, UTF_8));
-        System.setErr(new PrintStream(err, true, UTF_8));
-        try {
-            return new Run(Commands.run(command.split(" ")).orElseThrow(), out.toString(UTF_8), err.toString(UTF_8));
-        } finally {
-            System.setOut(outBefore);
-            System.setErr(errBefore);
-        }
+        CommandRun run = CommandRun.of(command);
+        return new Run(run.exitCode(), run.out(), run.err());
     }
 }

@@ -57,19 +57,15 @@ public final class HealthCommand implements Callable<Integer> {
                         .anyMatch(environment::containsKey)) {
             return List.of(defaultUrl(environment));
         }
-        // A URL may also name another check, such as readiness.
-        return server.addresses().stream()
-                .map(address -> address.getPath().contains("/actuator/")
-                        ? address
-                        : URI.create(address.toString().replaceAll("/+$", "") + LIVENESS))
-                .toList();
+        return server.addresses();
     }
 
     public static URI defaultUrl(Map<String, String> environment) {
         boolean encrypted =
                 environment.containsKey("SERVER_SSL_BUNDLE") || environment.containsKey("SERVER_SSL_CERTIFICATE");
-        return URI.create((encrypted ? "https" : "http") + "://127.0.0.1:"
-                + environment.getOrDefault("SERVER_PORT", "3000") + LIVENESS);
+        String port = environment.getOrDefault("SERVER_PORT", "").strip();
+        return URI.create(
+                (encrypted ? "https" : "http") + "://127.0.0.1:" + (port.matches("[0-9]+") ? port : "3000") + LIVENESS);
     }
 
     /** The certificate has the public name of the server, not 127.0.0.1. The request stays on this machine and contains no secrets. */
@@ -110,7 +106,26 @@ public final class HealthCommand implements Callable<Integer> {
         return health.alive() ? ALIVE : NOT_ALIVE;
     }
 
-    private Health check(URI url) {
+    /** The path of an address is the prefix of a proxy, or names another check, such as /ping or readiness. */
+    private Health check(URI address) {
+        String path = address.getRawPath().replaceAll("/+$", "");
+        if (path.contains("/actuator/")) {
+            return ask(address).health();
+        }
+        Reply below = ask(URI.create(address.getScheme() + "://" + address.getRawAuthority() + path + LIVENESS));
+        boolean absent = below.status() == HttpURLConnection.HTTP_UNAUTHORIZED
+                || below.status() == HttpURLConnection.HTTP_NOT_FOUND;
+        return (absent && !path.isEmpty() ? ask(address) : below).health();
+    }
+
+    /** @param status 0 when there was no response */
+    private record Reply(int status, URI url, String detail) {
+        Health health() {
+            return new Health(status == HttpURLConnection.HTTP_OK, url, detail);
+        }
+    }
+
+    private Reply ask(URI url) {
         Path authorities = server.authorities();
         try {
             HttpURLConnection connection = (HttpURLConnection) url.toURL().openConnection();
@@ -124,9 +139,9 @@ public final class HealthCommand implements Callable<Integer> {
             connection.setReadTimeout(timeoutMillis);
             int status = connection.getResponseCode();
             connection.disconnect();
-            return new Health(status == HttpURLConnection.HTTP_OK, url, "status " + status);
+            return new Reply(status, url, "status " + status);
         } catch (IOException e) {
-            return new Health(false, url, String.valueOf(e.getMessage()));
+            return new Reply(0, url, String.valueOf(e.getMessage()));
         }
     }
 

@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -28,7 +29,7 @@ import tools.jackson.databind.JsonNode;
 public final class StreamCommand {
     private static final Table STREAMS = new Table("ID", "NAME", "TOPICS", "MESSAGES", "SIZE");
 
-    @Command(description = "Creates a stream.")
+    @Command(description = "Creates a stream.", preprocessor = OptionAfterO.class)
     void create(
             @Mixin ServerOptions server,
             @Mixin OutputOption output,
@@ -41,7 +42,7 @@ public final class StreamCommand {
                     @Nullable
                     Map<String, String> options)
             throws IOException, InterruptedException {
-        NumericNames.requireName(stream);
+        NumericNames.warnOfName(stream);
         try (ServerClient client = server.connect()) {
             Map<String, Object> body = new HashMap<>(Map.of("name", stream));
             if (options != null && !options.isEmpty()) {
@@ -72,15 +73,29 @@ public final class StreamCommand {
                 Output.size(stream.path("size")));
     }
 
-    @Command(aliases = "describe", description = "Shows a stream and its topics.")
+    @Command(description = "Shows a stream and its topics. Without -o, prints JSON unless the output is a terminal.")
     void show(
             @Mixin ServerOptions server,
             @Mixin OutputOption output,
             @Parameters(paramLabel = "STREAM", description = "Name or ID of the stream.") String stream)
             throws IOException {
+        printStream(server, stream, output::printForReader);
+    }
+
+    @Command(hidden = true, description = "Like show, but the default is always text.")
+    void describe(
+            @Mixin ServerOptions server,
+            @Mixin OutputOption output,
+            @Parameters(paramLabel = "STREAM", description = "Name or ID of the stream.") String stream)
+            throws IOException {
+        printStream(server, stream, output::print);
+    }
+
+    private static void printStream(ServerOptions server, String stream, BiConsumer<JsonNode, String> output)
+            throws IOException {
         try (ServerClient client = server.connect()) {
             JsonNode found = client.get(ServerClient.path("streams", stream));
-            output.print(
+            output.accept(
                     found,
                     TopicCommand.summary("Stream", found)
                             + TopicCommand.TOPICS.text(found.path("topics"), TopicCommand::row));

@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -51,6 +52,7 @@ public final class TopicCommand {
 
     @Command(
             description = "Creates a topic. Its durability cannot be changed later.",
+            preprocessor = OptionAfterO.class,
             footer = "Example: keptlog topic create shop orders --durability persisted -c message_expiry='7 days'")
     void create(
             @Mixin ServerOptions server,
@@ -86,8 +88,10 @@ public final class TopicCommand {
                     @Nullable
                     Map<String, String> options)
             throws IOException, InterruptedException {
-        NumericNames.requireName(topic.topic());
-        requireUnit(options);
+        NumericNames.warnOfName(topic.topic());
+        if (lacksUnit(options)) {
+            Output.warn("message_expiry has no unit, so it counts as microseconds. Add one, as in '7 days'.");
+        }
         warnOfCompression(options);
         Map<String, String> chosen = new HashMap<>(options == null ? Map.of() : options);
         choose(chosen, DURABILITY, durability);
@@ -109,11 +113,9 @@ public final class TopicCommand {
     }
 
     /** The API reads a plain number as microseconds, which would delete messages far sooner than anybody means. */
-    private static void requireUnit(@Nullable Map<String, String> options) throws Misuse {
-        if (options != null
-                && options.getOrDefault("message_expiry", "").strip().matches("0*[1-9][0-9]*")) {
-            throw new Misuse("message_expiry needs a unit, for example '7 days' or '12 hours'.");
-        }
+    private static boolean lacksUnit(@Nullable Map<String, String> options) {
+        return options != null
+                && options.getOrDefault("message_expiry", "").strip().matches("0*[1-9][0-9]*");
     }
 
     private static void warnOfCompression(@Nullable Map<String, String> options) {
@@ -186,11 +188,23 @@ public final class TopicCommand {
                 option(topic, OFFSET_DURABILITY));
     }
 
-    @Command(aliases = "describe", description = "Shows a topic, its options and its partitions.")
+    @Command(
+            description =
+                    "Shows a topic, its options and its partitions. Without -o, prints JSON unless the output is a terminal.")
     void show(@Mixin ServerOptions server, @Mixin OutputOption output, @Mixin TopicName topic) throws IOException {
+        printTopic(server, topic, output::printForReader);
+    }
+
+    @Command(hidden = true, description = "Like show, but the default is always text.")
+    void describe(@Mixin ServerOptions server, @Mixin OutputOption output, @Mixin TopicName topic) throws IOException {
+        printTopic(server, topic, output::print);
+    }
+
+    private static void printTopic(ServerOptions server, TopicName topic, BiConsumer<JsonNode, String> output)
+            throws IOException {
         try (ServerClient client = server.connect()) {
             JsonNode found = client.get(topic.path());
-            output.print(
+            output.accept(
                     found,
                     summary("Topic", found) + PARTITIONS.text(found.path("partitions"), TopicCommand::partition));
             topic.warnOfProblems(client);
@@ -305,7 +319,9 @@ public final class TopicCommand {
                     List<String> reset)
             throws IOException, InterruptedException {
         NumericNames.requireName(name);
-        requireUnit(options);
+        if (lacksUnit(options)) {
+            throw new Misuse("message_expiry needs a unit, for example '7 days' or '12 hours'.");
+        }
         warnOfCompression(options);
         Map<String, Object> changes = new HashMap<>();
         if (name != null) {
@@ -409,10 +425,11 @@ public final class TopicCommand {
         }
     }
 
-    private static void choose(Map<String, String> options, String name, @Nullable String value) throws IOException {
+    private static void choose(Map<String, String> options, String name, @Nullable String value) {
         String other = value == null ? null : options.put(name, value);
-        if (other != null && !other.equals(value)) {
-            throw new Misuse(name + " has two values: " + other + " and " + value + ". Give only one.");
+        if (other != null && !other.equalsIgnoreCase(value)) {
+            Output.warn(name + " has two values. It will be " + value + "; --option " + name + "=" + other
+                    + " is ignored.");
         }
     }
 }

@@ -12,6 +12,7 @@ import io.keptlog.cli.terminal.Misuse;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.PasswordPrompt;
+import io.keptlog.cli.terminal.SecretLine;
 import io.keptlog.cli.terminal.Table;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.Permissions;
@@ -73,7 +74,7 @@ public final class UserCommand {
         Map<String, Object> body = new HashMap<>();
         body.put("username", user);
         JsonNode granted = permissions == null ? null : json(permissions);
-        String fromFile = password == null ? null : ServerOptions.firstLine(password);
+        String fromFile = password == null ? null : SecretLine.of(password).value();
         try (ServerClient client = server.connect()) {
             if (granted != null) {
                 body.put("permissions", withIds(client, granted));
@@ -118,7 +119,7 @@ public final class UserCommand {
             }
             return permissions;
         } catch (JacksonException e) {
-            throw new IOException(file + " is not valid JSON.", e);
+            throw new IOException(file + " is not valid JSON: " + e.getOriginalMessage(), e);
         }
     }
 

@@ -2,6 +2,7 @@
 package io.keptlog.cli.bench;
 
 import io.keptlog.cli.terminal.Output;
+import io.keptlog.domain.SavedText;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -44,7 +45,9 @@ final class BenchReport {
     static List<Measurement> read(Path file) throws IOException {
         List<Measurement> measurements = new ArrayList<>();
         int number = 0;
-        for (String line : Files.readAllLines(file)) {
+        String text = SavedText.decode(Files.readAllBytes(file))
+                .orElseThrow(() -> new IOException(file + " is not text in UTF-8 or UTF-16"));
+        for (String line : text.lines().toList()) {
             number++;
             if (line.isBlank()) {
                 continue;

@@ -4,24 +4,36 @@ package io.keptlog.cli.client;
 import io.keptlog.service.TokenService;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
+import java.util.List;
 
 /**
  * @param header the value of the Authorization header
  * @param origin says where they came from, without the secret
+ * @param otherHeaders to try when the server refuses the first: other ways to read the same password
  */
-public record Credentials(String header, String origin) {
+public record Credentials(String header, String origin, List<String> otherHeaders) {
     public static Credentials token(String token, String source) {
         String advice = token.startsWith(TokenService.PREFIX)
                 ? ""
                 : " It is not a personal access token; create one with 'keptlog token create'.";
-        return new Credentials("Bearer " + token, "The token came from " + source + "." + advice);
+        return new Credentials("Bearer " + token, "The token came from " + source + "." + advice, List.of());
     }
 
     public static Credentials password(String username, String password, String source) {
-        byte[] pair = (username + ":" + password).getBytes(StandardCharsets.UTF_8);
+        return password(username, List.of(password), source);
+    }
+
+    /** @param readings of one password, in the order in which to try them */
+    static Credentials password(String username, List<String> readings, String source) {
+        List<String> headers = readings.stream()
+                .distinct()
+                .map(password -> (username + ":" + password).getBytes(StandardCharsets.UTF_8))
+                .map(pair -> "Basic " + Base64.getEncoder().encodeToString(pair))
+                .toList();
         return new Credentials(
-                "Basic " + Base64.getEncoder().encodeToString(pair),
-                "The user was " + username + ", and the password came from " + source + ".");
+                headers.getFirst(),
+                "The user was " + username + ", and the password came from " + source + ".",
+                headers.subList(1, headers.size()));
     }
 
     @Override

@@ -2,6 +2,7 @@
 package io.keptlog.cli.client;
 
 import io.keptlog.cli.terminal.Misuse;
+import io.keptlog.cli.terminal.Output;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import org.jspecify.annotations.Nullable;
@@ -13,9 +14,21 @@ public final class NumericNames {
 
     /** The API accepts a name of digits, but every later command would take it for the ID of something else. */
     public static void requireName(@Nullable String name) throws Misuse {
-        if (name != null && name.matches("[0-9]+")) {
+        if (name != null && isNumber(name)) {
             throw new Misuse("The name '" + name + "' would be read as an ID. Add a letter to it.");
         }
+    }
+
+    /** For the commands that have always taken such a name. */
+    public static void warnOfName(String name) {
+        if (isNumber(name)) {
+            Output.warn("other commands and the API read the name '" + name
+                    + "' as an ID. Use the ID of what you create, or add a letter to its name.");
+        }
+    }
+
+    private static boolean isNumber(String name) {
+        return name.matches("[0-9]+");
     }
 
     /**

@@ -44,6 +44,9 @@ public final class Profiles {
         }
         try {
             Content content = Output.JSON.readValue(Files.readAllBytes(file), Content.class);
+            if (content == null || content.profiles() == null) {
+                throw new IOException("Can't read the profiles in " + file + ": the member 'profiles' is missing.");
+            }
             return new Profiles(file, new Content(content.current(), new TreeMap<>(content.profiles())));
         } catch (JacksonException e) {
             throw new IOException("Can't read the profiles in " + file + ": " + e.getOriginalMessage(), e);

@@ -2,6 +2,8 @@
 package io.keptlog.cli.client;
 
 import io.keptlog.cli.terminal.Output;
+import io.keptlog.domain.SavedText;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.ConnectException;
@@ -63,13 +65,16 @@ public final class ServerClient implements AutoCloseable {
     private static final String REFUSED_ADVICE =
             " Is the server running? Set its address with --url or KEPTLOG_CLIENT_URL.";
     private static final Set<Integer> UNAVAILABLE = Set.of(502, 503, 504);
+    /** A wrong password, and one after too many failed logins. The server has done nothing for such a request. */
+    private static final Set<Integer> NOT_LOGGED_IN = Set.of(401, 429);
 
     private final @Nullable SSLContext trust;
     private final List<String> bases;
     /** The index of the server that gets the next request. */
     private final AtomicInteger current = new AtomicInteger();
 
-    private final Credentials credentials;
+    private final ServerWarnings warnings = new ServerWarnings();
+    private volatile Credentials credentials;
     private volatile @Nullable HttpClient http;
     private volatile boolean hasAnswered;
 
@@ -131,7 +136,13 @@ public final class ServerClient implements AutoCloseable {
     }
 
     public static SSLContext trusting(Path pem) throws IOException {
-        try (InputStream in = Files.newInputStream(pem)) {
+        byte[] saved = Files.readAllBytes(pem);
+        // A certificate in DER is not text.
+        byte[] certificates = SavedText.decode(saved)
+                .filter(text -> text.contains("-----BEGIN"))
+                .map(text -> text.getBytes(StandardCharsets.UTF_8))
+                .orElse(saved);
+        try (InputStream in = new ByteArrayInputStream(certificates)) {
             KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
             store.load(null, null);
             for (Certificate one : CertificateFactory.getInstance("X.509").generateCertificates(in)) {
@@ -164,7 +175,7 @@ public final class ServerClient implements AutoCloseable {
         return atAnyServer("GET", path, this::get).json();
     }
 
-    private Answer get(URI target) throws IOException {
+    private Answer get(URI target, String authorization) throws IOException {
         var connection = (HttpURLConnection) target.toURL().openConnection();
         if (trust != null && connection instanceof HttpsURLConnection encrypted) {
             encrypted.setSSLSocketFactory(trust.getSocketFactory());
@@ -172,8 +183,13 @@ public final class ServerClient implements AutoCloseable {
         connection.setInstanceFollowRedirects(false);
         connection.setConnectTimeout((int) CONNECT_TIMEOUT.toMillis());
         connection.setReadTimeout((int) TIMEOUT.toMillis());
-        connection.setRequestProperty("Authorization", credentials.header());
+        connection.setRequestProperty("Authorization", authorization);
         int status = connection.getResponseCode();
+        connection.getHeaderFields().forEach((name, values) -> {
+            if (ServerWarnings.HEADER.equalsIgnoreCase(name)) {
+                warnings.show(values);
+            }
+        });
         try (InputStream body = status < HttpURLConnection.HTTP_BAD_REQUEST
                 ? connection.getInputStream()
                 : connection.getErrorStream()) {
@@ -194,13 +210,14 @@ public final class ServerClient implements AutoCloseable {
 
     public Answer send(String method, String path, BodyPublisher body, Map<String, String> headers)
             throws IOException, InterruptedException {
-        return atAnyServer(method, path, target -> {
+        return atAnyServer(method, path, (target, authorization) -> {
             HttpRequest.Builder request = HttpRequest.newBuilder(target)
-                    .header("Authorization", credentials.header())
+                    .header("Authorization", authorization)
                     .method(method, body);
             headers.forEach(request::header);
             HttpResponse<byte[]> response =
                     whole(http().sendAsync(request.build(), BodyHandlers.ofByteArray()), TIMEOUT);
+            warnings.show(response.headers().allValues(ServerWarnings.HEADER));
             return new Answer(
                     response.statusCode(),
                     response.headers().firstValue(RETRY_AFTER).orElse(null),
@@ -222,7 +239,36 @@ public final class ServerClient implements AutoCloseable {
     }
 
     private interface Exchange<E extends Exception> {
-        Answer with(URI target) throws IOException, E;
+        Answer with(URI target, String authorization) throws IOException, E;
+    }
+
+    /** Repeats a request with the other readings of the password, until one of them has been accepted. */
+    private <E extends Exception> Answer withAnyReading(URI target, Exchange<E> exchange) throws IOException, E {
+        Credentials tried = credentials;
+        Answer first = exchange.with(target, tried.header());
+        if (!NOT_LOGGED_IN.contains(first.status())) {
+            keepIfAccepted(tried, tried.header(), first);
+            return first;
+        }
+        for (String other : tried.otherHeaders()) {
+            Answer answer = exchange.with(target, other);
+            if (!NOT_LOGGED_IN.contains(answer.status())) {
+                keepIfAccepted(tried, other, answer);
+                return answer;
+            }
+        }
+        return first;
+    }
+
+    private void keepIfAccepted(Credentials tried, String header, Answer answer) {
+        if (tried.otherHeaders().isEmpty() || answer.status() / 100 != 2) {
+            return;
+        }
+        credentials = new Credentials(header, tried.origin(), List.of());
+        if (!header.equals(tried.header())) {
+            warnings.once("the stored password includes invisible characters, such as a byte order mark or a line end."
+                    + " Set it again to remove them. " + tried.origin());
+        }
     }
 
     /**
@@ -235,7 +281,7 @@ public final class ServerClient implements AutoCloseable {
         for (int index = current.get(); ; index = (index + 1) % bases.size()) {
             Answer answer;
             try {
-                answer = exchange.with(URI.create(bases.get(index) + path));
+                answer = withAnyReading(URI.create(bases.get(index) + path), exchange);
             } catch (IOException e) {
                 passOver(index);
                 failures.add(noResponse(bases.get(index), e));

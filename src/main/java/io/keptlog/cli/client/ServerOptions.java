@@ -3,7 +3,10 @@ package io.keptlog.cli.client;
 
 import io.keptlog.cli.client.Profiles.Profile;
 import io.keptlog.cli.terminal.Misuse;
+import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.PasswordPrompt;
+import io.keptlog.cli.terminal.SecretLine;
+import io.keptlog.domain.SavedText;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -99,6 +102,12 @@ public final class ServerOptions {
         return new ServerClient(servers, credentials(servers.getFirst()), authorities());
     }
 
+    /** Like {@link #connect()}, with this password instead of any other secret. */
+    public ServerClient connect(String password, String source) throws IOException {
+        List<URI> servers = addresses();
+        return new ServerClient(servers, Credentials.password(username(), password, source), authorities());
+    }
+
     /** Whether an argument names the server. */
     public boolean isChosen() {
         return url != null || profile != null;
@@ -183,7 +192,12 @@ public final class ServerOptions {
     }
 
     private Optional<String> variable(String name) {
-        return Optional.ofNullable(environment.get("KEPTLOG_CLIENT_" + name)).filter(value -> !value.isEmpty());
+        return anyVariable("KEPTLOG_CLIENT_" + name);
+    }
+
+    /** A file of variables that was saved on Windows leaves a CR at the end of each. */
+    private Optional<String> anyVariable(String name) {
+        return Optional.ofNullable(environment.get(name)).map(SavedText::value).filter(value -> !value.isEmpty());
     }
 
     private void requireOneSecret() throws Misuse {
@@ -193,25 +207,24 @@ public final class ServerOptions {
     }
 
     Credentials credentials(URI server) throws IOException {
-        requireOneSecret();
         if (tokenFile != null) {
-            return token(firstLine(tokenFile), tokenFile.toString());
+            if (passwordFile != null) {
+                Output.warn("--password-file is ignored, because --token-file is given. Use only one of them.");
+            }
+            return token(SecretLine.of(tokenFile).value(), tokenFile.toString());
         }
         Optional<String> token = passwordFile == null && username == null ? variable("TOKEN") : Optional.empty();
         if (token.isPresent()) {
             return token(token.get().strip(), "KEPTLOG_CLIENT_TOKEN");
         }
-        String name = username != null
-                ? username
-                : variable("USERNAME")
-                        .orElseGet(() -> environment.getOrDefault("KEPTLOG_ROOT_USERNAME", DEFAULT_USERNAME));
+        String name = username();
         if (passwordFile != null) {
-            return Credentials.password(name, firstLine(passwordFile), passwordFile.toString());
+            return Credentials.password(name, SecretLine.of(passwordFile).readings(), passwordFile.toString());
         }
         for (String variable : List.of("KEPTLOG_CLIENT_PASSWORD", "KEPTLOG_ROOT_PASSWORD")) {
             String password = environment.getOrDefault(variable, "");
-            if (!password.isEmpty()) {
-                return Credentials.password(name, password, variable);
+            if (!SavedText.value(password).isEmpty()) {
+                return Credentials.password(name, List.of(SavedText.value(password), password), variable);
             }
         }
         return PasswordPrompt.ask("Password of " + name + " at " + server + ": ")
@@ -220,20 +233,19 @@ public final class ServerOptions {
                         + " KEPTLOG_CLIENT_TOKEN, or use --password-file or --token-file."));
     }
 
+    private String username() {
+        return username != null
+                ? username
+                : variable("USERNAME")
+                        .or(() -> anyVariable("KEPTLOG_ROOT_USERNAME"))
+                        .orElse(DEFAULT_USERNAME);
+    }
+
     /** The JDK refuses other characters with an error that repeats the token. */
     private static Credentials token(String token, String source) throws Misuse {
         if (!token.matches("\\p{Graph}+")) {
             throw new Misuse("The token in " + source + " contains characters that no token has.");
         }
         return Credentials.token(token, source);
-    }
-
-    public static String firstLine(Path file) throws IOException {
-        try (var lines = Files.lines(file)) {
-            return lines.findFirst()
-                    .map(String::strip)
-                    .filter(line -> !line.isEmpty())
-                    .orElseThrow(() -> new IOException("The first line of " + file + " is empty."));
-        }
     }
 }

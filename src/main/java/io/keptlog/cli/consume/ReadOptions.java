@@ -24,6 +24,7 @@ import tools.jackson.databind.JsonNode;
 final class ReadOptions {
     enum Format {
         text,
+        raw,
         full,
         json
     }
@@ -44,8 +45,9 @@ final class ReadOptions {
             names = {"-o", "--output", "--format"},
             paramLabel = "FORMAT",
             defaultValue = "text",
-            description = "text (the payload), full (partition/offset, time, headers, payload) or json."
-                    + " Default: ${DEFAULT-VALUE}.")
+            description =
+                    "text (the payload and a line feed), raw (only the payload), full (partition/offset, time, headers, payload) or json."
+                            + " Default: ${DEFAULT-VALUE}.")
     private Format format = Format.text;
 
     long count() {
@@ -87,7 +89,7 @@ final class ReadOptions {
     private void write(int partitionId, JsonNode message) throws IOException {
         JsonNode header = message.path("header");
         switch (format) {
-            case text -> out.write(printable(payload(message)));
+            case text, raw -> out.write(printable(payload(message)));
             case full -> {
                 String headers = UserHeaders.text(message.path("user_headers"));
                 String prefix = partitionId + "/" + header.path("offset").asString() + "  "
@@ -108,7 +110,9 @@ final class ReadOptions {
                 out.write(Output.JSON.writeValueAsBytes(line));
             }
         }
-        out.write('\n');
+        if (format != Format.raw) {
+            out.write('\n');
+        }
     }
 
     private static byte[] printable(byte[] bytes) {

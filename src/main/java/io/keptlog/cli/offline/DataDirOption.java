@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.offline;
 
+import io.keptlog.domain.SavedText;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,6 +26,8 @@ final class DataDirOption {
     }
 
     static Path defaultDirectory(Map<String, String> environment) {
-        return Path.of(environment.getOrDefault("KEPTLOG_DATA_DIR", "./data"));
+        String given = environment.getOrDefault("KEPTLOG_DATA_DIR", "./data");
+        // A server may have created the directory with the line end in its name.
+        return Path.of(Files.exists(Path.of(given)) ? given : SavedText.value(given));
     }
 }

@@ -6,6 +6,7 @@ import io.keptlog.access.RootUser;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.PasswordPrompt;
+import io.keptlog.cli.terminal.SecretLine;
 import io.keptlog.cluster.BookKeeperStore;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
@@ -19,11 +20,8 @@ import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.journal.FileCatalog;
 import io.keptlog.storage.journal.FileRecoveryReports;
 import io.keptlog.storage.journal.Journal.JournalEnvironment;
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.InputStreamReader;
 import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.time.InstantSource;
 import java.util.Map;
@@ -123,9 +121,9 @@ public final class ResetPasswordCommand implements Callable<Integer> {
     private static String readPassword(String name) {
         try {
             String password = PasswordPrompt.isInputATerminal()
-                    ? PasswordPrompt.askNew(name).orElse(null)
-                    : new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8)).readLine();
-            if (password == null) {
+                    ? PasswordPrompt.askNew(name).orElse("")
+                    : SecretLine.read(System.in, "standard input").text();
+            if (password.isEmpty()) {
                 throw new IOException("Standard input is empty.");
             }
             return password;

@@ -18,6 +18,7 @@ import io.keptlog.cli.terminal.Terminal;
 import io.keptlog.cli.terminal.Time;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.Offsets;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -34,7 +35,9 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.zip.ZipException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -45,7 +48,7 @@ import tools.jackson.databind.JsonNode;
 @Command(
         name = "produce",
         description =
-                "Sends each line of standard input or of files as one message, byte for byte. Retries unacknowledged"
+                "Sends each line of standard input or of files as one message. Unpacks gzip and converts UTF-16 to UTF-8. Retries unacknowledged"
                         + " requests without creating duplicates, then prints a summary, also after Ctrl-C.",
         footer = ServerCommand.EXIT_CODES)
 public final class ProduceCommand extends ServerCommand {
@@ -79,10 +82,14 @@ public final class ProduceCommand extends ServerCommand {
                     "A header for every message; can be repeated, also with the same name. Messages with headers must not be empty.")
     private List<UserHeaders.Header> userHeaders = new ArrayList<>();
 
-    @Option(
-            names = "--whole",
-            description = "Send each file, or all of standard input, as one message instead of each line.")
+    @Option(names = "--whole", description = "Send each file, or all of standard input, as one message, byte for byte.")
     private boolean whole;
+
+    @Option(
+            names = "--raw",
+            description =
+                    "Split the bytes at each line feed, whatever they are: do not unpack, convert or refuse any input.")
+    private boolean raw;
 
     @Option(
             names = "--ack",
@@ -136,6 +143,11 @@ public final class ProduceCommand extends ServerCommand {
             if (!Files.isRegularFile(file) || !Files.isReadable(file)) {
                 throw nothingSent("can't read the file " + file
                         + ". To send text, pipe it in: echo hello | keptlog produce STREAM TOPIC");
+            }
+            if (!whole) {
+                try (InputStream in = input(file.toString(), () -> Files.newInputStream(file))) {
+                    lines(in, file.toString(), note -> {}).close();
+                }
             }
         }
         var producer = new Producer(
@@ -245,7 +257,7 @@ public final class ProduceCommand extends ServerCommand {
     private void sendInput(Producer producer, InputStream in, String source, Progress bar)
             throws IOException, InterruptedException {
         if (!whole) {
-            sendLines(producer, in, source, bar);
+            sendLines(producer, lines(bar.counting(in), source, System.err::println), source);
             return;
         }
         byte[] all = input(source, () -> in.readNBytes(Limits.PAYLOAD_MAX_BYTES + 1));
@@ -257,8 +269,18 @@ public final class ProduceCommand extends ServerCommand {
         bar.advanced(all.length);
     }
 
-    private void sendLines(Producer producer, InputStream in, String source, Progress bar)
-            throws IOException, InterruptedException {
+    /** @throws Misuse the input is not text */
+    private InputStream lines(InputStream in, String source, Consumer<String> notes) throws Misuse {
+        try {
+            return raw ? in : TextInput.open(in, source, notes);
+        } catch (Misuse e) {
+            throw e;
+        } catch (IOException e) {
+            throw unreadable(source, e);
+        }
+    }
+
+    private void sendLines(Producer producer, InputStream in, String source) throws IOException, InterruptedException {
         long before = producer.sent();
         var chunks = new LineChunks(in, Limits.PAYLOAD_MAX_BYTES);
         Supplier<String> line = () -> (producer.sent() - before + 1) + " of " + source;
@@ -270,7 +292,6 @@ public final class ProduceCommand extends ServerCommand {
                 } else if (!sendWithHeaders(producer, chunk.bytes())) {
                     throw new Impossible("Line " + line.get() + " is empty, which a message with headers must not be.");
                 }
-                bar.advanced(chunk.bytes().length);
             }
         } catch (ServerRefused e) {
             String problem = e.problemOfALine();
@@ -327,8 +348,15 @@ public final class ProduceCommand extends ServerCommand {
         try {
             return read.run();
         } catch (IOException e) {
-            throw new UncheckedIOException("Can't read " + what + ": " + e.getMessage(), e);
+            throw unreadable(what, e);
         }
+    }
+
+    private static UncheckedIOException unreadable(String what, IOException e) {
+        String why = e instanceof EOFException || e instanceof ZipException
+                ? "its gzip data is cut off or damaged. Use --whole to send it as it is."
+                : e.getMessage();
+        return new UncheckedIOException("Can't read " + what + ": " + why, e);
     }
 
     private void send(Producer producer, byte[] body, long messages) throws IOException, InterruptedException {

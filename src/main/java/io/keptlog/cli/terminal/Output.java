@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.terminal;
 
+import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
 import java.time.Duration;
@@ -47,6 +48,12 @@ public final class Output {
 
     public static void error(JsonNode json, String reason, String... advice) {
         System.err.println(jsonErrors ? json.toString() : (reason + "\n" + String.join("\n", advice)).strip());
+    }
+
+    /** Prints a line on standard error. The text may come from a server. */
+    public static void warn(String text) {
+        byte[] safe = Terminal.escaped(text.getBytes(StandardCharsets.UTF_8));
+        System.err.println("Warning: " + new String(safe, StandardCharsets.UTF_8));
     }
 
     public static String json(Object value) {

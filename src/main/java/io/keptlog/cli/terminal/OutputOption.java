@@ -4,6 +4,7 @@ package io.keptlog.cli.terminal;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import tools.jackson.databind.JsonNode;
 
@@ -17,9 +18,8 @@ public final class OutputOption {
     @Option(
             names = {"-o", "--output"},
             paramLabel = "FORMAT",
-            defaultValue = "text",
             description = "text (default) or json.")
-    private Format format = Format.text;
+    private @Nullable Format format;
 
     @Option(names = "--json", hidden = true, description = "The same as -o json.")
     private boolean json;
@@ -30,6 +30,15 @@ public final class OutputOption {
 
     public void print(Object result, String text) {
         System.out.println(isJson() ? Output.json(result) : text);
+    }
+
+    /** For a command whose default is text only on a terminal, and JSON for a program. */
+    public void printForReader(JsonNode response, String text) {
+        if (format == null && !json && !StandardOutput.isTerminal()) {
+            System.out.println(response.toPrettyString());
+        } else {
+            print(response, text);
+        }
     }
 
     /** Prints a line for people. With JSON it goes to standard error. */

@@ -2,6 +2,9 @@
 package io.keptlog.cli.terminal;
 
 import io.keptlog.storage.tools.Verifier.ProgressListener;
+import java.io.FilterInputStream;
+import java.io.IOException;
+import java.io.InputStream;
 import me.tongfei.progressbar.ConsoleProgressBarConsumer;
 import me.tongfei.progressbar.ProgressBar;
 import me.tongfei.progressbar.ProgressBarBuilder;
@@ -60,6 +63,18 @@ public final class Progress implements ProgressListener, AutoCloseable {
         if (shown != null) {
             shown.stepTo(doneBytes);
         }
+    }
+
+    /** The same bytes; reading them in blocks advances the bar. */
+    public InputStream counting(InputStream source) {
+        return new FilterInputStream(source) {
+            @Override
+            public int read(byte[] into, int offset, int length) throws IOException {
+                int count = in.read(into, offset, length);
+                advanced(Math.max(0, count));
+                return count;
+            }
+        };
     }
 
     @Override

@@ -21,7 +21,7 @@ public final class Time implements ITypeConverter<Duration> {
         }
         long nanos = Math.round(Double.parseDouble(text) * (double) TimeUnit.SECONDS.toNanos(1));
         if (nanos < 0) {
-            System.err.println("Warning: the time " + text + " is negative and counts as 0.");
+            Output.warn("the time " + text + " is negative and counts as 0.");
         }
         return Duration.ofNanos(Math.max(0, nanos));
     }

@@ -155,9 +155,11 @@ class ServerOptionsTest {
     }
 
     @Test
-    void aTokenAndAPasswordTogetherAreRefused() {
-        assertThatThrownBy(() -> authorization(Map.of(), "--token-file", "a", "--password-file", "b"))
-                .hasMessageContaining("not both");
+    void aLineEndInAVariableIsNotPartOfItsValue() throws IOException {
+        var asking = new Asking(Map.of("KEPTLOG_ROOT_USERNAME", "root\r", "KEPTLOG_ROOT_PASSWORD", "secret\r\n"));
+
+        assertThat(asking.server.credentials(SERVER).header()).isEqualTo(basic("root:secret"));
+        assertThat(asking.server.credentials(SERVER).otherHeaders()).containsExactly(basic("root:secret\r\n"));
     }
 
     @Test

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.cli.terminal.Output;
+import io.keptlog.http.ServerTest;
+import io.keptlog.system.harness.Client;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.test.web.server.LocalServerPort;
+
+/** Commands as scripts for release 44c1b32 write them. {@link ReleasedCommandsTest} compares the names of all options. */
+@ServerTest
+class ReleasedScriptsTest {
+    @Autowired
+    Client root;
+
+    @LocalServerPort
+    int port;
+
+    private final String stream = Client.freshName("scripts");
+    private Path password;
+
+    @BeforeEach
+    void createStream(@TempDir Path directory) throws IOException {
+        root.createStream(stream);
+        password = Files.writeString(directory.resolve("password"), Client.PASSWORD);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "-o message_expiry=1h -o segment_size=2MiB, segment_size, 2097152, -o KEY=VALUE is deprecated",
+        "-omessage_expiry=1h -o json, message_expiry, 3600000000, -o KEY=VALUE is deprecated",
+        "-o=message_expiry=1h -o=json, message_expiry, 3600000000, -o KEY=VALUE is deprecated",
+        "--option message_expiry=604800000000, message_expiry, 604800000000, counts as microseconds",
+        "--durability persisted --option durability=replicated, durability, persisted, is ignored",
+        "--option consumer_offset_durability=replicated --offset-durability Persisted, consumer_offset_durability, persisted, is ignored"
+    })
+    void topicCreateTakesItsOptionsWithAWarning(String arguments, String option, String value, String warning) {
+        CommandRun run = run("topic create " + stream + " t " + arguments);
+        assertThat(run.exitCode()).isZero();
+        assertThat(run.err()).contains(warning);
+        assertThat(root.get(Client.topic(stream, "t"))
+                        .json()
+                        .at("/options/" + option + "/value")
+                        .asString())
+                .isEqualTo(value);
+    }
+
+    @Test
+    void streamCreatePassesAnOptionAfterOToTheServer() {
+        assertThat(run("stream create " + stream + "-2 -o colour=red").err()).contains("unsupported_option_key");
+    }
+
+    @Test
+    void aNameOfDigitsIsCreatedWithAWarning() {
+        assertThat(run("topic create " + stream + " 2026").err()).contains("as an ID");
+        assertThat(root.get(Client.topic(stream, "0")).json().path("name").asString())
+                .isEqualTo("2026");
+        CommandRun run = run("stream create 987654321 -o json");
+        assertThat(run.err()).contains("as an ID");
+        assertThat(run.out()).contains("\"name\":\"987654321\"");
+    }
+
+    @Test
+    void showPrintsJsonForAProgramUnlessItAsksForText() {
+        root.createTopic(stream, "t", 2, "replicated");
+        assertThat(Output.JSON.readTree(run("stream show " + stream).out()).path("topics"))
+                .hasSize(1);
+        assertThat(Output.JSON
+                        .readTree(run("topic show " + stream + " t").out())
+                        .path("partitions"))
+                .hasSize(2);
+        assertThat(run("topic show " + stream + " t -o text").out()).startsWith("Topic t");
+        assertThat(run("stream describe " + stream).out()).startsWith("Stream " + stream);
+    }
+
+    @Test
+    void aTokenFileWinsOverAPasswordFile() throws IOException {
+        String token = root.post("/personal-access-tokens", "{'name': '%s'}", stream)
+                .json()
+                .path("token")
+                .asString();
+        Files.writeString(password, "wrong-password");
+        CommandRun run = run("token delete " + stream + " --token-file "
+                + Files.writeString(password.resolveSibling("token"), token));
+        assertThat(run.exitCode()).isZero();
+        assertThat(run.err()).contains("--password-file is ignored");
+    }
+
+    @Test
+    void benchTakesAPasswordButDoesNotOfferIt() {
+        CommandRun run = CommandRun.of(
+                "bench --count 1 --warm-up 0 --connections 1 --durability Replicated --size 1Ki --username "
+                        + Client.USERNAME + " --password " + Client.PASSWORD + " --url " + url());
+        assertThat(run.exitCode()).isZero();
+        assertThat(run.err()).contains("can read --password").doesNotContain(Client.PASSWORD);
+        assertThat(CommandRun.of("bench --help").out()).doesNotContain("--password=");
+    }
+
+    @Test
+    void healthTakesTheUrlOfAnyCheck() {
+        for (String path : new String[] {"", "/ping", "/ping?from=probe", "/actuator/health/liveness"}) {
+            assertThat(CommandRun.of("health --timeout-millis 60000 --url " + url() + path)
+                            .exitCode())
+                    .as(path)
+                    .isZero();
+        }
+        assertThat(CommandRun.of("health --timeout-millis 60000 --url " + url() + "/absent")
+                        .exitCode())
+                .isEqualTo(1);
+    }
+
+    @Test
+    void generateCompletionPrintsAScriptButIsNotInTheHelp() {
+        assertThat(CommandRun.of("generate-completion").out())
+                .contains("complete -F _complete_keptlog", "--durability");
+        assertThat(CommandRun.of("--help").out()).doesNotContain("generate-completion");
+    }
+
+    private CommandRun run(String command) {
+        return CommandRun.of(
+                command + " --username " + Client.USERNAME + " --password-file " + password + " --url " + url());
+    }
+
+    private String url() {
+        return "http://127.0.0.1:" + port;
+    }
+}

@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_16LE;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.http.ServerTest;
+import io.keptlog.system.harness.Client;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.charset.Charset;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.zip.GZIPOutputStream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.test.web.server.LocalServerPort;
+
+/** The commands read files as editors, shells and logrotate save them. */
+@ServerTest
+class SavedFilesTest {
+    private static final String MARK = "\uFEFF";
+    /** In UTF-16, one byte of the Chinese character is that of a line feed. */
+    private static final List<String> LINES = List.of("first line of the log", "gehäim 上 🙂");
+
+    private static final String TEXT = String.join("\n", LINES) + "\n";
+
+    @Autowired
+    Client root;
+
+    @LocalServerPort
+    int port;
+
+    @TempDir
+    Path directory;
+
+    private String stream;
+    private String topic;
+
+    @BeforeEach
+    void createTopic() {
+        stream = Client.freshName("files");
+        root.createStream(stream);
+        root.createTopic(stream, "t", 1, "replicated");
+        topic = Client.topic(stream, "t");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "UTF-8, true",
+        "UTF-16LE, true",
+        "UTF-16BE, true",
+        "UTF-16LE, false",
+        "UTF-16BE, false",
+        "UTF-32LE, true"
+    })
+    void passwordsAndLinesAreReadInTheirEncoding(Charset charset, boolean marked) throws IOException {
+        String mark = marked ? MARK : "";
+        String user = Client.freshName("u");
+        Path password = file((mark + "gehäim-上-1\r\nsecond line\r\n").getBytes(charset));
+        assertThat(run("user create " + user + " --new-password-file " + password)
+                        .exitCode())
+                .isZero();
+        root.as(user, "gehäim-上-1").get("/personal-access-tokens").expect(200);
+        assertThat(as(user, password)).returns(0, CommandRun::exitCode).returns("", CommandRun::err);
+
+        byte[] log = (mark + TEXT).getBytes(charset);
+        assertThat(produce(file(log) + " " + file(gzip(log))).exitCode()).isZero();
+        assertThat(CommandRun.of("produce " + stream + " t" + connection(), gzip(log))
+                        .exitCode())
+                .isZero();
+        assertThat(root.readAll(topic, 0))
+                .isEqualTo((TEXT + TEXT + TEXT).lines().toList());
+    }
+
+    @Test
+    void aTokenFileMayBeUtf16() throws IOException {
+        String token = root.post("/personal-access-tokens", "{'name': '%s'}", stream)
+                .json()
+                .path("token")
+                .asString();
+        Path file = file((MARK + token + "\r\n").getBytes(UTF_16LE));
+        assertThat(CommandRun.of("token delete " + stream + " --token-file " + file + url())
+                        .exitCode())
+                .isZero();
+    }
+
+    @Test
+    void aPasswordThatWasStoredWithItsByteOrderMarkKeepsWorking() throws IOException {
+        String user = Client.freshName("u");
+        root.post("/users", "{'username': '%s', 'password': '%s'}", user, MARK + "secret-1")
+                .expect(200);
+        CommandRun run = as(user, file((MARK + "secret-1\n").getBytes(UTF_8)));
+        assertThat(run.exitCode()).isZero();
+        assertThat(run.err()).contains("byte order mark").doesNotContain("secret-1");
+    }
+
+    @Test
+    void aPasswordInAnUnknownEncodingIsRefusedWithTheCause() throws IOException {
+        assertThat(as("anna", file("gehäim-1\n".getBytes(ISO_8859_1))).err()).contains("Save it as UTF-8");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "28b52ffd0a41, zstd -dc",
+        "fd377a585a000a, xz -dc",
+        "425a6839314159265359, bzip2 -dc",
+        "04224d18, lz4 -dc",
+        "504b03040a00, unzip -p",
+        "89504e470d0a1a0a00, binary data",
+        "ff02830a91, binary data"
+    })
+    void whatIsNotTextIsRefusedBeforeAnyFileIsSent(String hex, String advice) throws IOException {
+        byte[] bytes = HexFormat.of().parseHex(hex);
+        CommandRun run = produce(file(TEXT.getBytes(UTF_8)) + " " + file(bytes));
+        assertThat(run.exitCode()).isEqualTo(2);
+        assertThat(run.err()).contains(advice, "--whole", "--raw");
+        assertThat(CommandRun.of("produce " + stream + " t" + connection(), bytes)
+                        .err())
+                .contains(advice);
+        assertThat(root.readAll(topic, 0)).isEmpty();
+    }
+
+    @Test
+    void aFileThatIsCutOffFails() throws IOException {
+        byte[] packed = gzip(TEXT.getBytes(UTF_8));
+        byte[] wide = (MARK + TEXT).getBytes(UTF_16LE);
+        for (byte[] whole : List.of(packed, wide)) {
+            CommandRun run =
+                    produce(file(Arrays.copyOf(whole, whole.length - 5)).toString());
+            assertThat(run.exitCode()).isEqualTo(1);
+            assertThat(run.err()).contains("cut off");
+        }
+    }
+
+    @Test
+    void otherTextStaysByteForByteAndSoDoesEverythingWithRaw() throws IOException {
+        assertThat(produce(file("8=FIX\u00019=5\u0001\r\n".getBytes(UTF_8)).toString())
+                        .err())
+                .contains("CRLF");
+        assertThat(produce("--raw " + file((MARK + "a\0b\nc").getBytes(UTF_8))).exitCode())
+                .isZero();
+        assertThat(root.readAll(topic, 0)).containsExactly("8=FIX\u00019=5\u0001\r", MARK + "a\0b", "c");
+        assertThat(produce(file("Grüße\n".getBytes(ISO_8859_1)).toString()).exitCode())
+                .isZero();
+        assertThat(run("tail " + stream + " t --no-follow -n 1 -o json").out()).contains("\"R3L832U=\"");
+    }
+
+    @Test
+    void aWholeFileComesBackAsItWas() throws IOException {
+        String content = MARK + "a\0\nb";
+        assertThat(produce("--whole " + file(content.getBytes(UTF_8))).exitCode())
+                .isZero();
+        assertThat(run("consume " + stream + " t --consumer c -o raw").out()).isEqualTo(content);
+    }
+
+    private static byte[] gzip(byte[] bytes) throws IOException {
+        var packed = new ByteArrayOutputStream();
+        try (var out = new GZIPOutputStream(packed)) {
+            out.write(bytes);
+        }
+        return packed.toByteArray();
+    }
+
+    private Path file(byte[] content) throws IOException {
+        return Files.write(Files.createTempFile(directory, "file", null), content);
+    }
+
+    private CommandRun as(String user, Path password) {
+        return CommandRun.of("token list -o json --username " + user + " --password-file " + password + url());
+    }
+
+    private CommandRun produce(String arguments) throws IOException {
+        return run("produce " + stream + " t " + arguments);
+    }
+
+    private CommandRun run(String command) throws IOException {
+        return CommandRun.of(command + connection());
+    }
+
+    private String connection() throws IOException {
+        return " --username " + Client.USERNAME + " --password-file " + file(Client.PASSWORD.getBytes(UTF_8)) + url();
+    }
+
+    private String url() {
+        return " --url http://127.0.0.1:" + port;
+    }
+}
