@@ -139,6 +139,7 @@ final class SnapshotParts {
         try {
             var attributes = Files.readAttributes(file, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
             out.append(String.format(
+                    Locale.ROOT,
                     "%14d  %s  %s%s%n",
                     attributes.isDirectory() ? 0 : attributes.size(),
                     attributes.lastModifiedTime(),
@@ -156,6 +157,7 @@ final class SnapshotParts {
         for (ProcessHandle process : all) {
             ProcessHandle.Info info = process.info();
             out.append(String.format(
+                    Locale.ROOT,
                     "%8d  %-12s %8d ms  %s%n",
                     process.pid(),
                     info.user().orElse("-"),

@@ -61,6 +61,9 @@ public final class FileRecoveryReports implements RecoveryReports, AutoCloseable
                 new JournalSettings(COMPONENT, data, List.of(directory), ErrorCode.SYNC_FAILED, ErrorCode.SYNC_FAILED);
         var reports = new FileRecoveryReports(settings, environment);
         try {
+            // This journal is opened before the others.
+            LocalizedNames.rename(
+                    data.files(), data.resolve("offsets"), directory, FileCatalog.directories(data.root()));
             LoadedJournal loaded = JournalRecovery.load(data.files(), settings.directories());
             int unknown = reports.replay(loaded.earlier()) + reports.replay(loaded.frames());
             unknown += loaded.condition() == Condition.DAMAGED ? reports.replay(loaded.beyond()) : 0;

@@ -8,6 +8,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -22,19 +23,20 @@ final class JournalLayout {
     private static final int FRAME_MAGIC = 0x4D52_464A; // "JFRM"
     private static final int HEADER_MAGIC = 0x4C4E_4A4B; // "KJNL"
     private static final int SLOT_MAGIC = 0x544F_4C53; // "SLOT"
-    private static final Pattern NAME = Pattern.compile("([0-9]{20})\\.(journal|previous)");
+    /** With any digits: see {@link LocalizedNames}. */
+    private static final Pattern NAME = Pattern.compile("(\\p{Nd}{20})\\.(journal|previous)");
 
     private JournalLayout() {}
 
     record Header(long generation, long id) {}
 
     static String fileName(long generation) {
-        return "%020d.journal".formatted(generation);
+        return String.format(Locale.ROOT, "%020d.journal", generation);
     }
 
     /** The name of a generation once a newer one is durable. */
     static String previousName(long generation) {
-        return "%020d.previous".formatted(generation);
+        return String.format(Locale.ROOT, "%020d.previous", generation);
     }
 
     static boolean isPrevious(Path file) {
@@ -43,7 +45,11 @@ final class JournalLayout {
 
     /** The generation of a journal file's name, −1 for any other name. */
     static long generation(Path file) {
-        var matcher = NAME.matcher(String.valueOf(file.getFileName()));
+        return generation(String.valueOf(file.getFileName()));
+    }
+
+    static long generation(String fileName) {
+        var matcher = NAME.matcher(fileName);
         return matcher.matches() ? parse(matcher.group(1)) : -1;
     }
 

@@ -50,10 +50,10 @@ public final class JournalRecovery {
     }
 
     private void scan(Path directory) throws IOException {
-        for (Path path : files.list(directory)) {
+        for (Path path : LocalizedNames.withoutLeftovers(files.list(directory))) {
             // Damaged and temporary files have other endings, but their numbers are taken too.
             String name = String.valueOf(path.getFileName()).replaceFirst("\\..*", ".journal");
-            highest = Math.max(highest, JournalLayout.generation(Path.of(name)));
+            highest = Math.max(highest, JournalLayout.generation(name));
             long generation = JournalLayout.generation(path);
             if (generation >= 0) {
                 generations.computeIfAbsent(generation, g -> new ArrayList<>()).add(JournalScan.scan(files, path));

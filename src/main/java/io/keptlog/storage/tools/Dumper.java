@@ -184,7 +184,7 @@ public final class Dumper {
             byte[] key = attributes.key();
             sink.accept(Line.of("message")
                     .with("offset", reader.offset())
-                    .with("id", String.format("%016x%016x", reader.idHigh(), reader.idLow()))
+                    .with("id", String.format(Locale.ROOT, "%016x%016x", reader.idHigh(), reader.idLow()))
                     .with("origin_timestamp", reader.originTimestampMicros())
                     .with("headers_length", reader.headersLength())
                     .withUnlessNull(
@@ -399,11 +399,11 @@ public final class Dumper {
         }
 
         Line hex(String name, int value) {
-            return with(name, String.format("%08x", value));
+            return with(name, String.format(Locale.ROOT, "%08x", value));
         }
 
         Line hex(String name, long value) {
-            return with(name, String.format("%016x", value));
+            return with(name, String.format(Locale.ROOT, "%016x", value));
         }
 
         /** UTC, ISO 8601. */
