@@ -18,6 +18,7 @@ import io.keptlog.cluster.ownership.ClusterLogs;
 import io.keptlog.cluster.ownership.ClusterOffsets;
 import io.keptlog.cluster.ownership.OwnershipBalancer;
 import io.keptlog.cluster.ownership.PartitionHandover;
+import io.keptlog.cluster.ownership.PartitionLocks;
 import io.keptlog.cluster.ownership.PartitionOwnership;
 import io.keptlog.cluster.ownership.PartitionRouter;
 import io.keptlog.cluster.ownership.ServedPartitions;
@@ -100,7 +101,12 @@ public final class BookKeeperStore implements AutoCloseable {
         secrets = metadata.secrets();
         reports = new ClusterReports(metadata);
         catalog = new ClusterCatalog(
-                metadata, clock, settings.defaultPolicy(), this::tellOtherBrokers, CatalogValues.FORMAT);
+                metadata,
+                clock,
+                settings.defaultPolicy(),
+                this::tellOtherBrokers,
+                CatalogValues.FORMAT,
+                this::partitionsMax);
 
         // The broker registers with the server's port, so the server comes first. It accepts requests only after its
         // start.
@@ -211,6 +217,10 @@ public final class BookKeeperStore implements AutoCloseable {
         auditor.start();
     }
 
+    private long partitionsMax() {
+        return brokers.partitionsMax();
+    }
+
     private void useNewestFormat() {
         if (catalog.format() < CatalogValues.FORMAT) {
             executor.execute(() -> catalog.raiseFormat(brokers.catalogFormat()));
@@ -231,7 +241,7 @@ public final class BookKeeperStore implements AutoCloseable {
         if (path.equals(BookieRacks.PATH)) {
             executor.execute(client.bookies().racks()::reload);
         }
-        String partition = Brokers.lockedPartition(path);
+        String partition = PartitionLocks.lockedPartition(path);
         if (partition != null) {
             router.forgetOtherOwner(partition);
         }

@@ -28,6 +28,7 @@ import java.util.TreeMap;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
 import java.util.function.LongFunction;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -61,6 +62,7 @@ public final class ClusterCatalog implements Catalog {
     private final QuorumPolicy defaultPolicy;
     private final Runnable changed;
     private final int newestFormat;
+    private final LongSupplier partitionsMax;
     /** The changes of this broker wait for each other here, so that only those of other brokers can come in between. */
     private final ReentrantLock changes = new ReentrantLock();
 
@@ -74,10 +76,21 @@ public final class ClusterCatalog implements Catalog {
         }
     }
 
+    /** Without a limit on partitions. */
+    public ClusterCatalog(
+            ClusterMetadata metadata,
+            InstantSource clock,
+            QuorumPolicy defaultPolicy,
+            Runnable changed,
+            int newestFormat) {
+        this(metadata, clock, defaultPolicy, changed, newestFormat, () -> Long.MAX_VALUE);
+    }
+
     /**
      * @param defaultPolicy for streams without a policy of their own
      * @param changed runs after each change that this broker has made, before the caller gets its answer
      * @param newestFormat that this broker knows
+     * @param partitionsMax how many partitions the brokers can own
      * @throws KeptlogException INVALID_CONFIGURATION: the cluster uses a newer format
      */
     public ClusterCatalog(
@@ -85,7 +98,9 @@ public final class ClusterCatalog implements Catalog {
             InstantSource clock,
             QuorumPolicy defaultPolicy,
             Runnable changed,
-            int newestFormat) {
+            int newestFormat,
+            LongSupplier partitionsMax) {
+        this.partitionsMax = partitionsMax;
         this.metadata = metadata;
         this.clock = clock;
         this.defaultPolicy = defaultPolicy;
@@ -211,6 +226,7 @@ public final class ClusterCatalog implements Catalog {
             C change;
             try {
                 change = decide.apply(state);
+                requireOwners(state, change);
             } catch (KeptlogException e) {
                 // A refusal is valid only if it was decided on the latest state.
                 if (refresh() == base.state()) {
@@ -230,6 +246,31 @@ public final class ClusterCatalog implements Catalog {
             }
         }
         throw busy("other brokers kept changing the catalog at the same time");
+    }
+
+    /** Refuses new partitions that no broker could own. */
+    private void requireOwners(CatalogState state, CatalogChange change) {
+        int added =
+                switch (change) {
+                    case CatalogChange.TopicCreated topic -> topic.partitions().size();
+                    case CatalogChange.PartitionsAdded more -> more.partitions().size();
+                    default -> 0;
+                };
+        if (added == 0) {
+            return;
+        }
+        long all = added
+                + state.streams().values().stream()
+                        .flatMap(stream -> stream.topics().values().stream())
+                        .mapToLong(topic -> topic.partitions().size())
+                        .sum();
+        long max = partitionsMax.getAsLong();
+        if (all > max) {
+            throw new KeptlogException(
+                    ErrorCode.NO_SPACE,
+                    "The cluster would have " + all + " partitions, but its live brokers can own at most " + max
+                            + ". Start another broker. Nothing was changed.");
+        }
     }
 
     /** Returns false if another change came first. */
@@ -358,7 +399,7 @@ public final class ClusterCatalog implements Catalog {
     private void deleteUnused() {
         SharedValue head = current.head();
         var unused = new ArrayList<String>();
-        for (String name : metadata.children(STREAMS)) {
+        for (String name : metadata.manyChildren(STREAMS)) {
             int dash = name.indexOf('-');
             String version = name.substring(dash + 1);
             if (SharedValue.revision(version) <= head.revision()

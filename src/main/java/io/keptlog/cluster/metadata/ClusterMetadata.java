@@ -31,7 +31,6 @@ import org.apache.pulsar.metadata.api.MetadataStoreException;
 import org.apache.pulsar.metadata.api.Stat;
 import org.apache.pulsar.metadata.api.extended.CreateOption;
 import org.apache.pulsar.metadata.api.extended.MetadataStoreExtended;
-import org.apache.pulsar.metadata.impl.ZKMetadataStore;
 import org.apache.zookeeper.KeeperException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -48,6 +47,7 @@ public final class ClusterMetadata implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterMetadata.class);
     public static final String ROOT = "/keptlog";
     private static final int WAIT_MILLIS = 8_000;
+    private static final int LISTING_MILLIS = 30_000;
 
     private static final int AT_ONCE_MAX = 50;
     private static final int AT_ONCE_MAX_BYTES = 500_000;
@@ -94,7 +94,7 @@ public final class ClusterMetadata implements AutoCloseable {
 
     private static MetadataStoreExtended connect(String uri, int sessionTimeoutMillis) {
         try {
-            return MetadataStoreExtended.create(
+            return ZooKeeperStore.open(
                     uri,
                     MetadataStoreConfig.builder()
                             .sessionTimeoutMillis(sessionTimeoutMillis)
@@ -116,6 +116,21 @@ public final class ClusterMetadata implements AutoCloseable {
     /** The managed ledgers keep their lists of ledgers in the same store. */
     public MetadataStoreExtended store() {
         return store;
+    }
+
+    private ZooKeeperStore zooKeeper() {
+        return (ZooKeeperStore) store;
+    }
+
+    public ZooKeeperLimits limits() {
+        return store instanceof ZooKeeperStore zooKeeper ? zooKeeper.limits() : ZooKeeperLimits.DEFAULT;
+    }
+
+    /** The requested timeout, or that of the present session if ZooKeeper has granted less; 0 if the session has ended. */
+    public int sessionTimeoutMillis(int requestedMillis) {
+        return store instanceof ZooKeeperStore zooKeeper
+                ? Math.min(requestedMillis, zooKeeper.connection().getSessionTimeout())
+                : requestedMillis;
     }
 
     private static <T> T read(CompletableFuture<T> answer) {
@@ -163,6 +178,18 @@ public final class ClusterMetadata implements AutoCloseable {
     /** The names below a path; empty if the path does not exist. */
     public List<String> children(String path) {
         return read(store.getChildrenFromStore(path));
+    }
+
+    /** As {@link #children}, for a path with any number of them. */
+    List<String> manyChildren(String path) {
+        if (!(store instanceof ZooKeeperStore zooKeeper) || !read(zooKeeper.hasManyChildren(path))) {
+            return children(path);
+        }
+        try {
+            return zooKeeper.manyChildren(path, Deadline.inMillis(LISTING_MILLIS));
+        } catch (ExecutionException | TimeoutException e) {
+            throw ClusterErrors.unavailable("The metadata store cannot list " + path, e);
+        }
     }
 
     /** Returns false if the path exists already. */
@@ -278,7 +305,7 @@ public final class ClusterMetadata implements AutoCloseable {
         }
     }
 
-    /** Does nothing if the path does not exist. */
+    /** Does nothing if the path does not exist. After a lost connection, the store repeats the request, so nobody else may create this path. */
     public void delete(String path) {
         try {
             Deadline.inMillis(WAIT_MILLIS).get(store.delete(path, Optional.empty()));
@@ -286,6 +313,17 @@ public final class ClusterMetadata implements AutoCloseable {
             if (!(e.getCause() instanceof MetadataStoreException.NotFoundException)) {
                 throw unconfirmed(path, e);
             }
+        }
+    }
+
+    /** Deletes an ephemeral value of this session, and never one that another session has created at the same path since. */
+    public void deleteOwn(String path) {
+        // After a lost answer, another server may not know yet that the first request was successful.
+        read(store.sync(path));
+        try {
+            Deadline.inMillis(WAIT_MILLIS).get(zooKeeper().connection().deleteOwn(path));
+        } catch (ExecutionException | TimeoutException e) {
+            throw unconfirmed(path, e);
         }
     }
 
@@ -303,7 +341,7 @@ public final class ClusterMetadata implements AutoCloseable {
 
     /** The secrets in ZooKeeper, through the session of this connection. */
     public SharedSecrets secrets() {
-        return new SharedSecrets(((ZKMetadataStore) store).getZkClient());
+        return new SharedSecrets(zooKeeper().connection());
     }
 
     @Override

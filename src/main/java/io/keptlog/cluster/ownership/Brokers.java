@@ -18,16 +18,15 @@ import tools.jackson.databind.DeserializationFeature;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * The live brokers, and the locks of the partitions that they own. Registrations and locks are ephemeral values. As long as a broker finds its own registration,
+ * The live brokers, and this broker's lease on its {@link PartitionLocks}. Registrations and locks are ephemeral values. As long as a broker finds its own registration,
  * created by its present session, it also holds all locks of that session, and it renews a short lease. After the lease has expired, other brokers may
- * own what this one thinks it owns. A lock decides which broker tries to write; BookKeeper's fencing decides which one can. While a broker starts or stops, it is
+ * own what this one thinks it owns. While a broker starts or stops, it is
  * paused: it is live, but has no share of the partitions. Thread-safe, but only one thread may call {@link #keepAlive} and {@link #resume}.
  */
 public final class Brokers {
     private static final Logger LOG = LoggerFactory.getLogger(Brokers.class);
     private static final String PATH = ClusterMetadata.ROOT + "/brokers";
     private static final String PAUSED = ClusterMetadata.ROOT + "/paused-brokers";
-    private static final String OWNERS = ClusterMetadata.ROOT + "/owners/";
     /** Brokers of other versions may register with other members. */
     private static final JsonMapper JSON = JsonMapper.builder()
             .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
@@ -36,11 +35,12 @@ public final class Brokers {
 
     private final ClusterMetadata metadata;
     private final Broker self;
-    private final long leaseNanos;
+    private final PartitionLocks locks;
+    private final int sessionTimeoutMillis;
     private final Consumer<String> gone;
     private final Map<String, Broker> known = new ConcurrentHashMap<>();
-    private volatile long provenNanos;
-    private volatile boolean proven;
+    private volatile @Nullable Lease lease;
+    private int grantedMillis;
     private boolean registered;
     /** Whether partitions of an ended session may still be open. True at first, when there are none. */
     private boolean lost = true;
@@ -55,7 +55,7 @@ public final class Brokers {
     /**
      * Paused until {@link #resume}.
      *
-     * @param sessionTimeoutMillis of the metadata store; the lease is half of it. The leader hears of a session's requests to other servers with a delay of up to half a
+     * @param sessionTimeoutMillis as requested from the metadata store; the lease is half of it, or of a shorter one that was granted. The leader hears of a session's requests to other servers with a delay of up to half a
      *     tick, and a session lasts at least two ticks
      * @param gone is told the peer address of a broker whose session has ended
      */
@@ -63,7 +63,25 @@ public final class Brokers {
         this.gone = gone;
         this.metadata = metadata;
         this.self = self;
-        this.leaseNanos = sessionTimeoutMillis * 1_000_000L / 2;
+        this.locks = new PartitionLocks(metadata, self.id());
+        this.sessionTimeoutMillis = sessionTimeoutMillis;
+        this.grantedMillis = sessionTimeoutMillis;
+    }
+
+    /** When the session was last known to be alive, and its timeout. */
+    private record Lease(long provenNanos, long sessionNanos) {
+        long ageNanos() {
+            return System.nanoTime() - provenNanos;
+        }
+    }
+
+    PartitionLocks locks() {
+        return locks;
+    }
+
+    /** How many partitions the live brokers can own together. */
+    public long partitionsMax() {
+        return (long) Math.max(1, live.size()) * locks.partitionsMax();
     }
 
     public Broker self() {
@@ -79,19 +97,30 @@ public final class Brokers {
      */
     public boolean keepAlive() {
         long before = System.nanoTime();
+        int granted = metadata.sessionTimeoutMillis(sessionTimeoutMillis);
         String path = PATH + "/" + self.id();
         // Another server than the leader might not know yet that the leader has ended the session.
         ClusterMetadata.Value own = metadata.getLatest(path);
         if (own == null || !own.mine()) {
-            proven = false;
+            lease = null;
             lost = true;
             register(path, own);
         } else if (!lost) {
-            provenNanos = before;
-            proven = true;
+            lease = new Lease(before, granted * 1_000_000L);
+            reportShortSession(granted);
         }
         refresh();
         return !lost;
+    }
+
+    private void reportShortSession(int granted) {
+        if (granted > 0 && granted < grantedMillis) {
+            grantedMillis = granted;
+            LOG.warn(
+                    "ZooKeeper grants a shorter session than keptlog.cluster.session-timeout; raise its maxSessionTimeout: requested_ms={} granted_ms={}",
+                    sessionTimeoutMillis,
+                    granted);
+        }
     }
 
     /** All partitions of the ended session are closed. */
@@ -158,7 +187,8 @@ public final class Brokers {
 
     /** Whether the metadata store has not confirmed the session for as long as a session lasts. */
     boolean isCutOff() {
-        return !proven || System.nanoTime() - provenNanos > 2 * leaseNanos;
+        Lease last = lease;
+        return last == null || last.ageNanos() > last.sessionNanos();
     }
 
     boolean isPaused() {
@@ -222,7 +252,8 @@ public final class Brokers {
 
     /** Whether this broker certainly still holds its locks. */
     public boolean leaseHolds() {
-        return proven && System.nanoTime() - provenNanos < leaseNanos;
+        Lease last = lease;
+        return last != null && last.ageNanos() < last.sessionNanos() / 2;
     }
 
     public List<Broker> live() {
@@ -273,47 +304,17 @@ public final class Brokers {
         return z ^ (z >>> 32);
     }
 
-    /** The partition whose lock is stored at a path, or null. */
-    public static @Nullable String lockedPartition(String path) {
-        return path.startsWith(OWNERS) ? path.substring(OWNERS.length()) : null;
-    }
-
-    /** Returns whether this broker's session holds the lock now. */
-    boolean lock(String partition) {
-        return metadata.createEphemeral(OWNERS + partition, self.id().getBytes(StandardCharsets.UTF_8))
-                || holdsLock(partition);
-    }
-
-    boolean holdsLock(String partition) {
-        ClusterMetadata.Value lock = metadata.get(OWNERS + partition);
-        return lock != null && lock.mine();
-    }
-
-    /** The ID of the broker that holds the lock, or null. */
-    @Nullable
-    String lockHolder(String partition) {
-        ClusterMetadata.Value lock = metadata.get(OWNERS + partition);
-        return lock == null ? null : lock.text();
-    }
-
     /** The names of the live brokers that hold these locks, in the same order. */
     public List<Optional<String>> lockHolders(List<String> partitions) {
-        return metadata.texts(partitions.stream().map(p -> OWNERS + p).toList()).stream()
+        return locks.lockHolders(partitions).stream()
                 .map(id -> id.map(this::find).map(Broker::name))
                 .toList();
-    }
-
-    /** Does nothing if this broker's session does not hold the lock. */
-    void unlock(String partition) {
-        if (holdsLock(partition)) {
-            metadata.delete(OWNERS + partition);
-        }
     }
 
     /** Unregisters, so that other brokers take over at once and not after the end of the session. */
     public void leave() {
         if (leaseHolds()) {
-            proven = false;
+            lease = null;
             metadata.delete(PATH + "/" + self.id());
         }
     }

@@ -136,6 +136,10 @@ public final class ClusterLogs implements PartitionLogs {
         if (ownership.isCutOff()) {
             faults.add(new Fault("metadata store", "This broker has no session with ZooKeeper.", true));
         }
+        String lockShortage = ownership.lockShortage();
+        if (lockShortage != null) {
+            faults.add(new Fault("metadata store", lockShortage, false));
+        }
         for (OwnedPartition owned : ownership.open()) {
             if (owned.log().status().state() == LogStatus.State.READ_ONLY) {
                 faults.add(new Fault(

@@ -116,12 +116,13 @@ public final class PartitionOwnership {
         }
         // A broker that doesn't know the new owner yet may still send requests to this one, which must not take the
         // partition back.
-        if (!brokers.preferredOwner(name).equals(brokers.self()) && !brokers.holdsLock(name)) {
+        if (!brokers.preferredOwner(name).equals(brokers.self())
+                && !brokers.locks().holdsLock(name)) {
             throw ClusterErrors.notPrimary();
         }
         // Before the request, whose answer may be lost.
         boolean isNewHere = locked.put(name, spec) == null;
-        if (!brokers.lock(name)) {
+        if (!brokers.locks().lock(name)) {
             locked.remove(name);
             throw ClusterErrors.notPrimary();
         }
@@ -140,7 +141,7 @@ public final class PartitionOwnership {
     }
 
     private void unlock(String name, PartitionSpec spec) {
-        brokers.unlock(name);
+        brokers.locks().unlock(name);
         locked.remove(name);
         damaged.remove(spec);
     }
@@ -176,7 +177,7 @@ public final class PartitionOwnership {
 
     /** Whether no other broker owns the partition now. */
     boolean isFree(PartitionSpec spec) {
-        String ownerId = brokers.lockHolder(PartitionStorage.name(spec));
+        String ownerId = brokers.locks().lockHolder(PartitionStorage.name(spec));
         return ownerId == null || ownerId.equals(brokers.self().id());
     }
 
@@ -263,6 +264,12 @@ public final class PartitionOwnership {
             opened.close();
             throw e;
         }
+    }
+
+    /** Why this broker takes no more partitions; null if it does. */
+    @Nullable
+    String lockShortage() {
+        return brokers.locks().shortage();
     }
 
     boolean isCutOff() {

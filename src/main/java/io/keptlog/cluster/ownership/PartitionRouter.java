@@ -43,7 +43,7 @@ public final class PartitionRouter {
         if (known != null) {
             return known;
         }
-        String ownerId = brokers.lockHolder(name);
+        String ownerId = brokers.locks().lockHolder(name);
         if (ownerId == null) {
             Broker preferred = brokers.preferredOwner(name);
             return preferred.id().equals(brokers.self().id()) ? null : preferred;

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.metadata;
+
+import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
+import org.apache.bookkeeper.stats.NullStatsLogger;
+import org.apache.bookkeeper.zookeeper.BoundExponentialBackoffRetryPolicy;
+import org.apache.bookkeeper.zookeeper.RetryPolicy;
+import org.apache.bookkeeper.zookeeper.ZooKeeperWatcherBase;
+import org.apache.pulsar.metadata.impl.PulsarZooKeeperClient;
+import org.apache.zookeeper.AddWatchMode;
+import org.apache.zookeeper.AsyncCallback.VoidCallback;
+import org.apache.zookeeper.KeeperException;
+import org.apache.zookeeper.KeeperException.Code;
+import org.apache.zookeeper.Watcher;
+import org.apache.zookeeper.ZooKeeper;
+import org.apache.zookeeper.server.quorum.QuorumPeerConfig.ConfigException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A ZooKeeper client that starts a new session when one has ended, as soon as a server answers. Thread-safe.
+ *
+ * <p>Pulsar's client gives an attempt up after one session timeout, leaves it running, and pauses for up to a minute before the next one. This one makes a
+ * single attempt and waits for it, because ZooKeeper's own client tries all servers about once a second.
+ */
+@SuppressWarnings("try") // ZooKeeper's close() throws InterruptedException.
+final class ZooKeeperConnection extends PulsarZooKeeperClient {
+    private static final Logger LOG = LoggerFactory.getLogger(ZooKeeperConnection.class);
+    /** Only for an attempt that cannot even begin, or that ZooKeeper refuses. */
+    private static final RetryPolicy EVERY_SECOND =
+            new BoundExponentialBackoffRetryPolicy(1_000, 1_000, Integer.MAX_VALUE);
+
+    private static final RetryPolicy NEVER = new BoundExponentialBackoffRetryPolicy(0, 0, 0);
+
+    private final Object sessionLock = new Object();
+    /** Guarded by the lock. */
+    private long endedSession;
+    /** The client of the newest session, which Pulsar's class may not use yet; null during the first session. */
+    private volatile @Nullable ZooKeeper newest;
+
+    private volatile Runnable newSession = () -> {};
+    private volatile boolean closing;
+
+    private ZooKeeperConnection(String servers, int sessionTimeoutMillis) throws IOException, ConfigException {
+        super(
+                servers,
+                sessionTimeoutMillis,
+                new ZooKeeperWatcherBase(sessionTimeoutMillis, false),
+                EVERY_SECOND,
+                NEVER,
+                NullStatsLogger.INSTANCE,
+                1,
+                0,
+                false,
+                null);
+    }
+
+    /**
+     * @throws KeeperException.ConnectionLossException no server has answered within the session timeout
+     */
+    static ZooKeeperConnection open(String servers, int sessionTimeoutMillis)
+            throws IOException, ConfigException, KeeperException, InterruptedException {
+        var connection = new ZooKeeperConnection(servers, sessionTimeoutMillis);
+        try {
+            connection.waitForConnection();
+            return connection;
+        } catch (KeeperException | InterruptedException e) {
+            connection.close();
+            throw e;
+        }
+    }
+
+    /** The listener runs for every session after the first, before other requests can use it. */
+    void onNewSession(Runnable listener) {
+        newSession = listener;
+    }
+
+    /** Throws nothing unchecked: Pulsar's class would stop the JVM. */
+    @Override
+    protected ZooKeeper createZooKeeper() throws IOException, ConfigException {
+        synchronized (sessionLock) {
+            endedSession = getSessionId();
+        }
+        ZooKeeper next = super.createZooKeeper();
+        newest = next;
+        try {
+            while (!closing && next.getState().isAlive()) {
+                if (connectsInTime()) {
+                    newSession.run();
+                    return next;
+                }
+            }
+            next.close();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        return next;
+    }
+
+    private boolean connectsInTime() throws InterruptedException {
+        try {
+            waitForConnection();
+            return true;
+        } catch (KeeperException e) {
+            LOG.debug("no new session yet: {}", e.toString());
+            return false;
+        }
+    }
+
+    /** Does not wait after {@link #close}, which ends the attempts to connect. */
+    @Override
+    public void waitForConnection() throws KeeperException, InterruptedException {
+        if (!closing) {
+            super.waitForConnection();
+        }
+    }
+
+    @Override
+    public void addWatch(String path, Watcher watcher, AddWatchMode mode, VoidCallback done, Object context) {
+        ZooKeeper client = newest;
+        if (client == null) {
+            super.addWatch(path, watcher, mode, done, context);
+        } else {
+            client.addWatch(path, watcher, mode, done, context);
+        }
+    }
+
+    /** Deletes an ephemeral node if it belongs to the present session. The request is sent at most once, and never in a later session. */
+    CompletableFuture<Void> deleteOwn(String path) {
+        var done = new CompletableFuture<Void>();
+        exists(
+                path,
+                false,
+                (code, p, context, stat) -> {
+                    if (stat == null) {
+                        complete(done, code, path);
+                    } else {
+                        deleteIn(stat.getEphemeralOwner(), path, done);
+                    }
+                },
+                null);
+        return done;
+    }
+
+    private void deleteIn(long session, String path, CompletableFuture<Void> done) {
+        synchronized (sessionLock) {
+            if (session == getSessionId() && session != endedSession) {
+                delete(path, -1, (code, p, context) -> complete(done, code, path), null);
+            } else {
+                done.complete(null);
+            }
+        }
+    }
+
+    private static void complete(CompletableFuture<Void> done, int code, String path) {
+        if (code == Code.OK.intValue() || code == Code.NONODE.intValue()) {
+            done.complete(null);
+        } else {
+            done.completeExceptionally(KeeperException.create(Code.get(code), path));
+        }
+    }
+
+    @Override
+    public synchronized void close() throws InterruptedException {
+        closing = true;
+        super.close();
+        ZooKeeper client = newest;
+        if (client != null) {
+            client.close();
+        }
+    }
+}

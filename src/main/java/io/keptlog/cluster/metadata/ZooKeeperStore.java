@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.metadata;
+
+import io.keptlog.domain.Deadline;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
+import org.apache.pulsar.metadata.api.MetadataStoreConfig;
+import org.apache.pulsar.metadata.api.MetadataStoreException;
+import org.apache.pulsar.metadata.api.extended.SessionEvent;
+import org.apache.pulsar.metadata.impl.ZKMetadataStore;
+import org.apache.zookeeper.KeeperException;
+import org.apache.zookeeper.KeeperException.Code;
+import org.apache.zookeeper.ZooKeeper;
+import org.apache.zookeeper.client.ConnectStringParser;
+import org.apache.zookeeper.client.ZKClientConfig;
+import org.apache.zookeeper.common.ZKConfig;
+
+/** Pulsar's metadata store on a {@link ZooKeeperConnection}, and the requests that its interface lacks. Thread-safe. */
+@SuppressWarnings("try") // The interface's close() throws any exception.
+final class ZooKeeperStore extends ZKMetadataStore {
+    private static final int LISTING_MAX_BYTES = 64 << 20;
+    /** A name in a listing, with its length. */
+    private static final int NAME_MAX_BYTES = 64;
+
+    private final ZooKeeperConnection connection;
+    private final String servers;
+    private final ZooKeeperLimits limits;
+
+    private ZooKeeperStore(ZooKeeperConnection connection, String servers, MetadataStoreConfig config) {
+        super(connection, config, true);
+        this.connection = connection;
+        this.servers = servers;
+        String chroot = new ConnectStringParser(servers).getChrootPath();
+        limits = new ZooKeeperLimits(
+                connection
+                        .getClientConfig()
+                        .getInt(ZKConfig.JUTE_MAXBUFFER, ZKClientConfig.CLIENT_MAX_PACKET_LENGTH_DEFAULT),
+                chroot == null ? "" : chroot);
+        // The superclass only polls its client, and can miss a quick change of session. It must watch the new one.
+        connection.onNewSession(() -> receivedSessionEvent(SessionEvent.SessionReestablished));
+    }
+
+    static ZooKeeperStore open(String uri, MetadataStoreConfig config) throws MetadataStoreException {
+        String servers = uri.startsWith(ZK_SCHEME_IDENTIFIER) ? uri.substring(ZK_SCHEME_IDENTIFIER.length()) : uri;
+        try {
+            ZooKeeperConnection connection = ZooKeeperConnection.open(servers, config.getSessionTimeoutMillis());
+            try {
+                return new ZooKeeperStore(connection, servers, config);
+            } catch (Exception e) {
+                // The superclass throws checked exceptions that it does not declare.
+                connection.close();
+                throw e;
+            }
+        } catch (Exception e) {
+            if (e instanceof InterruptedException) {
+                Thread.currentThread().interrupt();
+            }
+            throw new MetadataStoreException(e);
+        }
+    }
+
+    ZooKeeperConnection connection() {
+        return connection;
+    }
+
+    ZooKeeperLimits limits() {
+        return limits;
+    }
+
+    /** Whether the names below a path may be too many for one answer. The client would drop its connection, and the store would ask again without end. */
+    CompletableFuture<Boolean> hasManyChildren(String path) {
+        var many = new CompletableFuture<Boolean>();
+        connection.exists(
+                path,
+                false,
+                (code, p, context, stat) -> {
+                    if (stat == null && code != Code.NONODE.intValue()) {
+                        many.completeExceptionally(KeeperException.create(Code.get(code), path));
+                    } else {
+                        many.complete(stat != null && stat.getNumChildren() > limits.valueMaxBytes() / NAME_MAX_BYTES);
+                    }
+                },
+                null);
+        return many;
+    }
+
+    /** Lists the names below a path in a session of its own, which accepts a large answer. Servers limit only the size of requests. */
+    List<String> manyChildren(String path, Deadline deadline) throws ExecutionException, TimeoutException {
+        var config = new ZKClientConfig();
+        config.setProperty(ZKConfig.JUTE_MAXBUFFER, Integer.toString(LISTING_MAX_BYTES));
+        try (var client = new ZooKeeper(servers, connection.getSessionTimeout(), event -> {}, config)) {
+            var names = new CompletableFuture<List<String>>();
+            list(client, path, names, deadline);
+            return deadline.get(names);
+        } catch (IOException e) {
+            throw new ExecutionException(e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new ExecutionException(e);
+        }
+    }
+
+    private static void list(ZooKeeper client, String path, CompletableFuture<List<String>> names, Deadline deadline) {
+        client.getChildren(
+                path,
+                false,
+                (code, p, context, children) -> {
+                    if (code == Code.OK.intValue()) {
+                        names.complete(children);
+                    } else if (code == Code.CONNECTIONLOSS.intValue()
+                            && client.getState().isAlive()
+                            && !deadline.passed()) {
+                        // The request waits until the client has tried the next server.
+                        list(client, path, names, deadline);
+                    } else {
+                        names.completeExceptionally(KeeperException.create(Code.get(code), path));
+                    }
+                },
+                null);
+    }
+}

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ownership;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Passes connections on to a local ZooKeeper, and loses them when it is told to. */
+final class LossyLink implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(LossyLink.class);
+
+    private final ServerSocket listener = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+    private final Set<Socket> clients = ConcurrentHashMap.newKeySet();
+    private final int serverPort;
+    private volatile BooleanSupplier losesAnswer = () -> false;
+    private volatile boolean down;
+
+    LossyLink(int serverPort) throws IOException {
+        this.serverPort = serverPort;
+        Thread.startVirtualThread(this::accept);
+    }
+
+    String uri() {
+        return "zk:127.0.0.1:" + listener.getLocalPort();
+    }
+
+    /** The condition is asked before each answer. If it holds, the connection ends instead. */
+    void loseAnswerIf(BooleanSupplier condition) {
+        losesAnswer = condition;
+    }
+
+    /** Ends all connections, and all new ones until {@link #restore}. */
+    void cut() throws IOException {
+        down = true;
+        loseAnswerIf(() -> true);
+        for (Socket client : clients) {
+            client.close();
+        }
+    }
+
+    void restore() {
+        loseAnswerIf(() -> false);
+        down = false;
+    }
+
+    private void accept() {
+        try {
+            while (true) {
+                Socket client = listener.accept();
+                if (down) {
+                    client.close();
+                    continue;
+                }
+                var server = new Socket(InetAddress.getLoopbackAddress(), serverPort);
+                clients.add(client);
+                Thread.startVirtualThread(() -> copy(client, server, () -> false));
+                Thread.startVirtualThread(() -> copy(server, client, () -> losesAnswer.getAsBoolean()));
+            }
+        } catch (IOException e) {
+            LOG.debug("the link is closed", e);
+        }
+    }
+
+    private static void copy(Socket from, Socket to, BooleanSupplier lost) {
+        try (from;
+                to) {
+            to.setTcpNoDelay(true);
+            var bytes = new byte[8192];
+            int count = from.getInputStream().read(bytes);
+            while (count > 0 && !lost.getAsBoolean()) {
+                to.getOutputStream().write(bytes, 0, count);
+                count = from.getInputStream().read(bytes);
+            }
+        } catch (IOException e) {
+            LOG.debug("a connection has ended", e);
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        listener.close();
+        cut();
+    }
+}
