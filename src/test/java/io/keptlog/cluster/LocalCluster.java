@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.keptlog.cluster.ClusterSettings.PeerEndpoint;
 import io.keptlog.cluster.bookies.RackPolicy;
 import io.keptlog.cluster.dev.LocalBookie;
@@ -22,6 +24,11 @@ import io.keptlog.domain.catalog.TopicEntry.TopicOptions.Compression;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -48,6 +55,7 @@ public final class LocalCluster implements AutoCloseable {
     private final Path directory;
     private final LocalZooKeeper zooKeeper;
     private final List<LocalBookie> bookies = new ArrayList<>();
+    private String peerHost = HOST;
 
     public LocalCluster(Path directory, int bookieCount) throws Exception {
         this.directory = directory;
@@ -59,7 +67,11 @@ public final class LocalCluster implements AutoCloseable {
     }
 
     public LocalBookie addBookie(boolean journalSync) throws Exception {
-        var bookie = new LocalBookie(bookKeeperUri(), directory(bookies.size()), HOST, 0, journalSync);
+        return addBookie(HOST, Map.of("journalSyncData", Boolean.toString(journalSync)));
+    }
+
+    public LocalBookie addBookie(String host, Map<String, String> settings) throws Exception {
+        var bookie = new LocalBookie(bookKeeperUri(), directory(bookies.size()), host, 0, settings);
         bookies.add(bookie);
         return bookie;
     }
@@ -71,8 +83,41 @@ public final class LocalCluster implements AutoCloseable {
 
     /** Starts a closed bookie again, with its data and its old address. */
     public void restart(int bookie) throws Exception {
+        restart(bookie, Map.of());
+    }
+
+    public void restart(int bookie, Map<String, String> settings) throws Exception {
         int port = bookies.get(bookie).port();
-        bookies.set(bookie, new LocalBookie(bookKeeperUri(), directory(bookie), HOST, port, true));
+        bookies.set(bookie, new LocalBookie(bookKeeperUri(), directory(bookie), HOST, port, settings));
+    }
+
+    /** Stops a bookie, flips one bit of a text in its entry logs, and starts it again. */
+    public void damage(int bookie, String text) throws Exception {
+        bookies.get(bookie).close();
+        boolean found = false;
+        try (var files = Files.walk(directory(bookie).resolve("ledgers"))) {
+            for (Path file : files.filter(f -> f.toString().endsWith(".log")).toList()) {
+                byte[] bytes = Files.readAllBytes(file);
+                int at = new String(bytes, StandardCharsets.ISO_8859_1).indexOf(text);
+                if (!found && at >= 0) {
+                    bytes[at] ^= 1;
+                    Files.write(file, bytes);
+                    found = true;
+                }
+            }
+        }
+        assertThat(found).as("the bookie has the text").isTrue();
+        restart(bookie);
+    }
+
+    /** Whether this machine has the IPv6 loopback address. */
+    public static boolean hasIpv6() throws IOException {
+        return NetworkInterface.getByInetAddress(InetAddress.getByName("::1")) != null;
+    }
+
+    /** Where the brokers that start from now on accept other brokers. */
+    public void usePeerHost(String host) {
+        peerHost = host;
     }
 
     public List<LocalBookie> bookies() {
@@ -137,7 +182,7 @@ public final class LocalCluster implements AutoCloseable {
                         bookKeeperUri(),
                         name,
                         "127.0.0.1:1",
-                        PeerEndpoint.withoutTls("127.0.0.1", 0),
+                        PeerEndpoint.withoutTls(peerHost, 0),
                         tls,
                         QuorumPolicy.DEFAULT,
                         // Long enough for a machine that is busy with other tests.

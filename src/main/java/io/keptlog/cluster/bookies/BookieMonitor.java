@@ -9,12 +9,7 @@ import io.keptlog.domain.ClusterView.BookieView.JournalSync;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PeriodicTask;
-import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
-import java.net.http.HttpResponse.BodyHandlers;
-import java.nio.file.Path;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.HashMap;
@@ -27,11 +22,11 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
+import org.apache.bookkeeper.discover.BookieServiceInfo;
+import org.apache.bookkeeper.net.BookieId;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,19 +42,15 @@ import tools.jackson.databind.node.MissingNode;
 public final class BookieMonitor implements AutoCloseable {
     /** How often the metrics of the bookies are read. */
     private static final int BOOKIES_WATCHED_EVERY_MILLIS = 5_000;
-    /** Largest reply with a bookie's metrics; a hundred kilobytes are usual. */
-    private static final int BOOKIE_METRICS_MAX_BYTES = 4 << 20;
     /** Under-replicated ledgers are counted up to this number. */
     private static final int UNDER_REPLICATED_COUNTED_MAX = 10_000;
 
     private static final Logger LOG = LoggerFactory.getLogger(BookieMonitor.class);
-    private static final Duration ANSWER = Duration.ofSeconds(2);
+    private static final Duration UNVERIFIED_ASKED_EVERY = Duration.ofSeconds(1);
     private static final int LIST_MILLIS = 5_000;
     /** Bookies that are asked at the same time; this limits the memory for their replies. */
     private static final int AT_ONCE = 8;
 
-    private static final long SYNC_KNOWN_NANOS = TimeUnit.SECONDS.toNanos(60);
-    private static final long SYNC_UNVERIFIED_NANOS = TimeUnit.SECONDS.toNanos(5);
     private static final JsonMapper JSON = JsonMapper.builder().build();
 
     // The metrics that are of interest, in Prometheus' text format.
@@ -78,17 +69,15 @@ public final class BookieMonitor implements AutoCloseable {
             + ")(?:\\{([^}]*)})?\\s+(-?\\d+(?:\\.\\d+)?(?:[eE][-+]?\\d+)?)(?:\\s.*)?");
     private static final Pattern LABEL = Pattern.compile("([a-zA-Z_]+)=\"([^\"]*)\"");
     private static final String MAXIMUM = "1.0";
-    private static final Path TMP = Path.of("/tmp");
 
     private final Bookies registered;
     private final Executor executor;
-    private final HttpClient http =
-            HttpClient.newBuilder().connectTimeout(ANSWER).build();
+    private final BookieAdminClient admin = new BookieAdminClient();
     private final PeriodicTask task =
             new PeriodicTask("bookie-monitor", Duration.ofMillis(BOOKIES_WATCHED_EVERY_MILLIS), this::askAll);
     private final Semaphore asking = new Semaphore(AT_ONCE);
     private final Map<String, BookieSignals> signals = new ConcurrentHashMap<>();
-    private final Map<String, Configuration> configurations = new ConcurrentHashMap<>();
+    private final BookieSettingsCache settings;
     /** Long enough for BookKeeper to mark the ledgers of a bookie that has left. */
     private final Set<String> recentlyLive = Collections.newSetFromMap(Caffeine.newBuilder()
             .expireAfterWrite(Duration.ofMinutes(1))
@@ -97,21 +86,15 @@ public final class BookieMonitor implements AutoCloseable {
 
     private volatile Map<String, Long> underReplicated = Map.of();
 
-    /** @param oneDisk see {@link #journalSharesDisk} */
-    private record Configuration(JournalSync sync, boolean oneDisk, long atNanos) {
-        static Configuration now(JournalSync sync, boolean oneDisk) {
-            return new Configuration(sync, oneDisk, System.nanoTime());
-        }
-
-        boolean fresh() {
-            return System.nanoTime() - atNanos
-                    < (sync == JournalSync.UNVERIFIED ? SYNC_UNVERIFIED_NANOS : SYNC_KNOWN_NANOS);
-        }
-    }
-
     public BookieMonitor(Bookies registered, Executor executor) {
         this.registered = registered;
         this.executor = executor;
+        this.settings = new BookieSettingsCache(
+                registered::registration,
+                bookie -> admin.get(bookie, "/api/v1/config/server_config")
+                        .map(JSON::readTree)
+                        .map(BookieSettings::of),
+                UNVERIFIED_ASKED_EVERY);
     }
 
     public void start() {
@@ -129,7 +112,7 @@ public final class BookieMonitor implements AutoCloseable {
         underReplicated = registered.underReplicated(UNDER_REPLICATED_COUNTED_MAX);
         try {
             // Each request has its own deadline; this one limits the wait for a turn.
-            Deadline.in(ANSWER.plusSeconds(1).multipliedBy(2L + live.size() / AT_ONCE))
+            Deadline.in(BookieAdminClient.ANSWER.plusSeconds(1).multipliedBy(2L + live.size() / AT_ONCE))
                     .get(CompletableFuture.allOf(all));
         } catch (ExecutionException | TimeoutException e) {
             LOG.debug("some bookies have not answered yet: {}", e.toString());
@@ -150,13 +133,13 @@ public final class BookieMonitor implements AutoCloseable {
         try {
             Optional<String> metrics = get(bookie, "/metrics");
             return metrics.isEmpty() ? BookieSignals.of(Status.NO_ANSWER) : parse(metrics.get(), diskFreeBytes(bookie));
-        } catch (ExecutionException | TimeoutException | IllegalArgumentException | JacksonException e) {
+        } catch (IOException | IllegalArgumentException | JacksonException e) {
             LOG.debug("the metrics of bookie {} cannot be read: {}", bookie, e.toString());
             return BookieSignals.of(Status.NO_ANSWER);
         }
     }
 
-    private @Nullable Long diskFreeBytes(String bookie) throws ExecutionException, TimeoutException {
+    private @Nullable Long diskFreeBytes(String bookie) throws IOException {
         JsonNode free = get(bookie, "/api/v1/bookie/info")
                 .map(JSON::readTree)
                 .orElseGet(MissingNode::getInstance)
@@ -164,24 +147,9 @@ public final class BookieMonitor implements AutoCloseable {
         return free.isIntegralNumber() ? (Long) free.longValue() : null;
     }
 
-    /** Empty if the bookie has no admin server, or if that answers with an error. */
-    private Optional<String> get(String bookie, String path) throws ExecutionException, TimeoutException {
-        Optional<String> address = registered.adminAddress(bookie, Deadline.in(ANSWER));
-        if (address.isEmpty()) {
-            return Optional.empty();
-        }
-        var request = HttpRequest.newBuilder(URI.create("http://" + address.get() + path))
-                .timeout(ANSWER)
-                .build();
-        CompletableFuture<HttpResponse<String>> sent =
-                http.sendAsync(request, BodyHandlers.limiting(BodyHandlers.ofString(), BOOKIE_METRICS_MAX_BYTES));
-        try {
-            HttpResponse<String> reply = Deadline.in(ANSWER).get(sent);
-            return reply.statusCode() == 200 ? Optional.of(reply.body()) : Optional.empty();
-        } finally {
-            // The request's own timeout ends with the header; a body that never ends is cut off here.
-            sent.cancel(true);
-        }
+    private Optional<String> get(String bookie, String path) throws IOException {
+        Optional<BookieServiceInfo> registration = registered.registration(BookieId.parse(bookie));
+        return registration.isEmpty() ? Optional.empty() : admin.get(registration.get(), path);
     }
 
     /** The latest metrics of a registered bookie. */
@@ -201,13 +169,12 @@ public final class BookieMonitor implements AutoCloseable {
 
     /** The latest answer, without asking; empty if the bookie was never asked. */
     public Optional<JournalSync> knownJournalSync(String bookie) {
-        return Optional.ofNullable(configurations.get(bookie)).map(Configuration::sync);
+        return settings.known(bookie).map(BookieSettings::journalSync);
     }
 
     /** Whether the bookie is known to have its journal on the same disk as its ledgers. Does not ask it. */
     public boolean journalSharesDisk(String bookie) {
-        Configuration known = configurations.get(bookie);
-        return known != null && known.oneDisk();
+        return settings.known(bookie).map(BookieSettings::journalSharesDisk).orElse(false);
     }
 
     /** Whether all bookies are known to sync their journal before they answer. False for an empty list, which means that the ensemble is not known. */
@@ -227,59 +194,14 @@ public final class BookieMonitor implements AutoCloseable {
         }
     }
 
-    /** Asks the bookie if its latest answer is too old. Callers that ask at the same time share one request. */
+    /** Waits only if the bookie has just registered: see {@link BookieSettingsCache}. */
     public JournalSync journalSync(String bookie) {
-        Configuration known = configurations.get(bookie);
-        if (known != null && known.fresh()) {
-            return known.sync();
-        }
-        return configurations
-                .compute(bookie, (b, latest) -> latest != null && latest.fresh() ? latest : configuration(b, latest))
-                .sync();
-    }
-
-    private Configuration configuration(String bookie, @Nullable Configuration latest) {
-        try {
-            return get(bookie, "/api/v1/config/server_config")
-                    .map(JSON::readTree)
-                    .map(read -> Configuration.now(journalSync(read), journalSharesDisk(read)))
-                    .orElseGet(() -> Configuration.now(JournalSync.UNVERIFIED, false));
-        } catch (ExecutionException | TimeoutException | IllegalArgumentException | JacksonException e) {
-            LOG.debug("the configuration of bookie {} cannot be read: {}", bookie, e.toString());
-            // It changes only with a restart, so the answer before still holds.
-            return latest == null
-                    ? Configuration.now(JournalSync.UNVERIFIED, false)
-                    : Configuration.now(latest.sync(), latest.oneDisk());
-        }
-    }
-
-    /** Both settings default to true. */
-    private static JournalSync journalSync(JsonNode configuration) {
-        return Stream.of("journalSyncData", "journalWriteData")
-                        .anyMatch(s -> configuration.path(s).asString("true").equalsIgnoreCase("false"))
-                ? JournalSync.NOT_SYNCED
-                : JournalSync.SYNCED;
-    }
-
-    /**
-     * Whether the journal is certainly on the same disk as the ledgers: in the same directory, one inside the other, or both in /tmp, as by default. If this
-     * returns false, they may still share a disk; only the bookie's machine knows what is mounted where.
-     */
-    static boolean journalSharesDisk(JsonNode configuration) {
-        String journal = configuration
-                .path("journalDirectories")
-                .asString(configuration.path("journalDirectory").asString("/tmp/bk-txn"));
-        String ledgers = configuration.path("ledgerDirectories").asString("/tmp/bk-data");
-        return Stream.of(journal.split(",")).map(Path::of).anyMatch(j -> Stream.of(ledgers.split(","))
-                .map(Path::of)
-                .anyMatch(l -> j.startsWith(l)
-                        || l.startsWith(j)
-                        || (TMP.equals(j.getParent()) && TMP.equals(l.getParent()))));
+        return settings.get(bookie).journalSync();
     }
 
     @Override
     public void close() {
-        http.shutdownNow();
+        admin.close();
         task.close();
     }
 

@@ -16,12 +16,12 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.stream.Collectors;
 import org.apache.bookkeeper.client.BKException;
 import org.apache.bookkeeper.client.BookKeeper;
+import org.apache.bookkeeper.discover.BookieServiceInfo;
 import org.apache.bookkeeper.discover.RegistrationClient;
 import org.apache.bookkeeper.meta.LedgerUnderreplicationManager;
 import org.apache.bookkeeper.meta.MetadataClientDriver;
@@ -132,21 +132,16 @@ public final class Bookies {
         return !Collections.disjoint(stalled, ensemble) && enough(policy, Sets.difference(writable, stalled));
     }
 
-    /** {@code host:port} of a bookie's admin server, if it has one. */
-    Optional<String> adminAddress(String bookie, Deadline deadline) throws ExecutionException, TimeoutException {
-        return deadline
-                .get(registrations().getBookieServiceInfo(BookieId.parse(bookie)))
-                .getValue()
-                .getEndpoints()
-                .stream()
-                .filter(e -> "http".equals(e.getProtocol()) && e.getPort() > 0)
-                // By default, a bookie publishes the address that its server listens on, which is any.
-                .map(e -> (e.getHost().equals("0.0.0.0") ? hostOf(bookie) : e.getHost()) + ":" + e.getPort())
-                .findFirst();
-    }
-
-    private static String hostOf(String bookie) {
-        return bookie.substring(0, bookie.lastIndexOf(':'));
+    /**
+     * What a bookie has published about itself; empty while it is not registered. Asks nobody. BookKeeper's client returns the same object until the bookie
+     * registers again.
+     */
+    Optional<BookieServiceInfo> registration(BookieId bookie) {
+        // The client answers from its cache, so the future is complete.
+        var cached = registrations().getBookieServiceInfo(bookie);
+        return cached.state() == Future.State.SUCCESS
+                ? Optional.of(cached.resultNow().getValue())
+                : Optional.empty();
     }
 
     /** The reason why no ledger can be created now, without a full stop; null if one can. */

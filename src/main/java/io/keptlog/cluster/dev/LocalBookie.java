@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LocalBookie implements AutoCloseable {
     private final EmbeddedServer server;
-    private final String host;
+    private final String id;
     private final int port;
 
     /**
@@ -40,11 +40,19 @@ public final class LocalBookie implements AutoCloseable {
      */
     public LocalBookie(String metadataUri, Path directory, String host, int port, boolean journalSync)
             throws Exception {
+        this(metadataUri, directory, host, port, Map.of("journalSyncData", Boolean.toString(journalSync)));
+    }
+
+    /**
+     * @param settings as in a bookie's configuration file; they replace the ones chosen here
+     */
+    public LocalBookie(String metadataUri, Path directory, String host, int port, Map<String, String> settings)
+            throws Exception {
         Files.createDirectories(directory);
-        this.host = host;
         this.port = port == 0 ? FreePorts.next() : port;
         ServerConfiguration conf = configuration(metadataUri, directory, host, this.port);
-        conf.setJournalSyncData(journalSync);
+        settings.forEach(conf::setProperty);
+        id = settings.getOrDefault("bookieId", host + ":" + this.port);
         server = EmbeddedServer.builder(new BookieConfiguration(conf)).build();
         server.getLifecycleComponentStack().start();
     }
@@ -104,7 +112,7 @@ public final class LocalBookie implements AutoCloseable {
 
     /** The bookie's ID in the cluster. */
     public String id() {
-        return host + ":" + port;
+        return id;
     }
 
     @Override

@@ -54,8 +54,6 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import tools.jackson.databind.node.JsonNodeFactory;
-import tools.jackson.databind.node.ObjectNode;
 
 /** The metrics and settings that bookies report, and bookies that report none. */
 @Tag("long")
@@ -296,29 +294,6 @@ class BookieMonitorTest {
             })
     void underReplicatedLedgersAreFoundWithOrWithoutAPrefix(String line) {
         assertThat(BookieMonitor.parse(line, null).underReplicated()).isEqualTo(4);
-    }
-
-    @ParameterizedTest
-    @CsvSource({
-        "/data, /data, true",
-        "/data/journal, /data, true",
-        "/data, /data/ledgers, true",
-        "/tmp/bk-txn, , true",
-        ", , true",
-        "/data/journal, /data/ledgers, false",
-        "/data, /data-2, false",
-        "'/journal/1,/journal/2', '/ledgers/1,/ledgers/2', false",
-        "'/journal/1,/disk/2', '/ledgers/1,/disk/2', true"
-    })
-    void aJournalSharesTheDiskIfItsDirectoryShowsIt(String journal, String ledgers, boolean shared) {
-        ObjectNode configuration = JsonNodeFactory.instance.objectNode();
-        if (journal != null) {
-            configuration.put("journalDirectories", journal);
-        }
-        if (ledgers != null) {
-            configuration.put("ledgerDirectories", ledgers);
-        }
-        assertThat(BookieMonitor.journalSharesDisk(configuration)).isEqualTo(shared);
     }
 
     @ParameterizedTest

@@ -30,13 +30,10 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.RecoveryReport;
 import io.keptlog.storage.RecoveryReports;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -141,27 +138,6 @@ class ReplicaRepairTest {
                     .extracting(DepthRange::toOffset)
                     .isEqualTo(log.status().endOffset());
         });
-    }
-
-    /** Flips one bit of a text in the entry logs of a bookie. */
-    private void damage(int bookie, String text) throws Exception {
-        cluster.bookies().get(bookie).close();
-        byte[] wanted = text.getBytes(StandardCharsets.US_ASCII);
-        boolean found = false;
-        try (var files = Files.walk(cluster.directory(bookie).resolve("ledgers"))) {
-            for (Path file : files.filter(f -> f.toString().endsWith(".log")).toList()) {
-                byte[] bytes = Files.readAllBytes(file);
-                for (int at = 0; !found && at <= bytes.length - wanted.length; at++) {
-                    if (Arrays.equals(bytes, at, at + wanted.length, wanted, 0, wanted.length)) {
-                        bytes[at] ^= 1;
-                        Files.write(file, bytes);
-                        found = true;
-                    }
-                }
-            }
-        }
-        assertThat(found).isTrue();
-        cluster.restart(bookie);
     }
 
     private ReplicaAuditor startAuditor(LedgerLog log, boolean guaranteed) {
@@ -348,7 +324,7 @@ class ReplicaRepairTest {
         }
         awaitAllCopies(log);
         log.close();
-        damage(2, "entry-3");
+        cluster.damage(2, "entry-3");
         broker.awaitWritableBookies(3);
         DepthRange range = assertMissing(cluster.bookies().get(2).id(), CopyState.CORRUPT);
         assertThat(range.fromOffset()).isEqualTo(6);
@@ -401,7 +377,7 @@ class ReplicaRepairTest {
         awaitAllCopies(log);
         log.close();
         for (int i = 0; i < 3; i++) {
-            damage(i, "kept 2");
+            cluster.damage(i, "kept 2");
         }
         broker.awaitWritableBookies(3);
         reports.refusals = 1;
