@@ -6,11 +6,14 @@ import com.github.benmanes.caffeine.cache.Caffeine;
 import io.keptlog.cluster.ledgers.StoredFrame.Place;
 import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.cluster.support.SharedBytes;
+import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -157,10 +160,10 @@ final class EntryReader implements AutoCloseable {
         } catch (ExecutionException e) {
             handles.invalidate(ledgerId);
             String what = "Entries " + first + " to " + last + " of ledger " + ledgerId;
-            // Only these two are damage. A bookie may also answer "no such entry" for a corrupt copy
+            // Only these two can be damage. A bookie may also answer "no such entry" for a corrupt copy
             // (https://github.com/apache/bookkeeper/issues/2908).
             if (e.getCause() instanceof BKException.BKDigestMatchException) {
-                throw damaged(what + ": every copy has a wrong checksum.", e);
+                throw afterCorruptCopy(ledgerId, first, last, e, deadline);
             }
             if (e.getCause() instanceof BKException.BKNoSuchLedgerExistsOnMetadataServerException) {
                 throw damaged(what + ": BookKeeper does not know the ledger any more.", e);
@@ -169,6 +172,51 @@ final class EntryReader implements AutoCloseable {
         } finally {
             memory.giveBack(bytes);
         }
+    }
+
+    /** BookKeeper's client reports a wrong checksum also if the other bookies of the entry have not answered, so this asks each of them. */
+    private KeptlogException afterCorruptCopy(
+            long ledgerId, long first, long last, Exception cause, Deadline deadline) {
+        LedgerReplication ledger =
+                client.ledgers(List.of(ledgerId), Map.of(), deadline).getFirst();
+        if (ledger.policy() == null) {
+            return damaged("BookKeeper does not know ledger " + ledgerId + " any more.", cause);
+        }
+        var copies = new BookieCopies(client);
+        for (long entryId = first; entryId <= last; entryId++) {
+            var place = new Place(ledgerId, entryId);
+            var asked = new LinkedHashMap<String, CompletableFuture<?>>();
+            ledger.bookiesOf(entryId).forEach(bookie -> asked.put(bookie, copies.read(bookie, place)));
+            String entry = "Entry " + entryId + " of ledger " + ledgerId;
+            if (!ClusterErrors.await(anySucceeds(asked.values()), deadline, entry + " cannot be read")) {
+                List<String> silent = asked.entrySet().stream()
+                        .filter(answer -> !hasNoGoodCopy(answer.getValue().exceptionNow()))
+                        .map(Map.Entry::getKey)
+                        .toList();
+                return silent.isEmpty()
+                        ? damaged(
+                                entry + " is damaged: all of its bookies have answered, and none has a good copy.",
+                                cause)
+                        : ClusterErrors.unavailable(
+                                entry + " has no good copy on the bookies that answer; there may be one on "
+                                        + String.join(", ", silent) + ".");
+            }
+        }
+        return ClusterErrors.unavailable(
+                "Ledger " + ledgerId + " has a corrupt copy of an entry, and the good one came too late.");
+    }
+
+    private static CompletableFuture<Boolean> anySucceeds(Collection<CompletableFuture<?>> attempts) {
+        var any = new CompletableFuture<Boolean>();
+        var unused = CompletableFuture.allOf(attempts.stream()
+                        .map(attempt -> attempt.thenRun(() -> any.complete(true)))
+                        .toArray(CompletableFuture[]::new))
+                .whenComplete((all, failure) -> any.complete(false));
+        return any;
+    }
+
+    private static boolean hasNoGoodCopy(Throwable answer) {
+        return answer instanceof BKException.BKDigestMatchException || LedgerClient.isAbsentFromBookies(answer);
     }
 
     private static KeptlogException damaged(String reason, Exception cause) {

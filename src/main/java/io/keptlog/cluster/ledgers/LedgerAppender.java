@@ -196,7 +196,11 @@ final class LedgerAppender implements AddEntryCallback {
                 Answer answer = Objects.requireNonNull(submission.answer());
                 StoredFrame frame = await(answer, deadline);
                 if (!answer.seen.getAndSet(true)) {
-                    stored.accept(frame);
+                    try {
+                        stored.accept(frame);
+                    } catch (RuntimeException e) {
+                        throw ClusterErrors.afterAppend(e);
+                    }
                 }
                 long baseOffset = frame.baseOffset() + submission.messagesBefore();
                 return new Appended(baseOffset, baseOffset + wanted.count(), epoch, false, log.apply(frame.place()));
@@ -220,7 +224,7 @@ final class LedgerAppender implements AddEntryCallback {
             if (e.getCause() instanceof KeptlogException refused) {
                 throw refused;
             }
-            throw new IllegalStateException(e.getCause());
+            throw ClusterErrors.afterAppend(new IllegalStateException(e.getCause()));
         }
     }
 
@@ -408,7 +412,7 @@ final class LedgerAppender implements AddEntryCallback {
     }
 
     private static KeptlogException notStored(ManagedLedgerException cause) {
-        String reason = "Nothing was stored, because BookKeeper refused the write: " + cause.getMessage() + ".";
+        String reason = "Nothing was stored: " + ClusterErrors.inPlainWords(cause) + ".";
         return cause instanceof ManagedLedgerException.ManagedLedgerFencedException
                 ? ClusterErrors.notPrimary(reason)
                 : ClusterErrors.unavailable(reason);
@@ -454,7 +458,7 @@ final class LedgerAppender implements AddEntryCallback {
             }
             fenceIfUnusable();
             append.answer.completeExceptionally(
-                    append.sent ? unknown(String.valueOf(cause.getMessage())) : notStored(cause));
+                    append.sent ? unknown(ClusterErrors.inPlainWords(cause)) : notStored(cause));
             answered();
         } finally {
             lock.unlock();

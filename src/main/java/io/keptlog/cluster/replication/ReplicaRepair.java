@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.replication;
 
+import io.keptlog.cluster.ledgers.BookieCopies;
 import io.keptlog.cluster.ledgers.LedgerClient;
 import io.keptlog.cluster.ledgers.StoredFrame;
 import io.keptlog.cluster.ledgers.StoredFrame.Place;
+import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.DepthReport;
@@ -13,10 +15,6 @@ import io.keptlog.domain.DepthReport.EntryPlace;
 import io.keptlog.domain.DepthReport.RepairReport;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.storage.frame.FrameHeader;
-import io.netty.buffer.ByteBuf;
-import io.netty.buffer.Unpooled;
-import io.netty.util.ReferenceCounted;
-import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -40,12 +38,6 @@ import java.util.function.LongConsumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.apache.bookkeeper.client.BKException;
-import org.apache.bookkeeper.client.ClientContext;
-import org.apache.bookkeeper.client.api.WriteFlag;
-import org.apache.bookkeeper.net.BookieId;
-import org.apache.bookkeeper.proto.BookieProtocol;
-import org.apache.bookkeeper.proto.DataFormats.LedgerMetadataFormat.DigestType;
-import org.apache.bookkeeper.proto.checksum.DigestManager;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -61,6 +53,7 @@ final class ReplicaRepair {
 
     private final LedgerClient client;
     private final BookieCopies copies;
+    private final CopyChecks checks;
     private final InstantSource clock;
     private final Duration settled;
     private final LongConsumer bytesRead;
@@ -72,6 +65,7 @@ final class ReplicaRepair {
     ReplicaRepair(LedgerClient client, InstantSource clock, Duration settled, LongConsumer bytesRead) {
         this.client = client;
         this.copies = new BookieCopies(client);
+        this.checks = new CopyChecks(copies);
         this.clock = clock;
         this.settled = settled;
         this.bytesRead = bytesRead;
@@ -79,8 +73,8 @@ final class ReplicaRepair {
 
     /** From now on, asks only these bookies. One that has come back is asked at once, even if it did not answer before it left. */
     void askOnly(Set<String> registered) {
-        copies.registered = registered;
-        copies.silent.keySet().retainAll(registered);
+        checks.registered = registered;
+        checks.silent.keySet().retainAll(registered);
     }
 
     /**
@@ -170,7 +164,7 @@ final class ReplicaRepair {
         for (long entry = first; entry < end; entry++) {
             var byBookie = new LinkedHashMap<String, CompletableFuture<CheckedCopy>>();
             for (String bookie : ledger.bookiesOf(entry)) {
-                byBookie.put(bookie, copies.check(bookie, new Place(ledger.ledgerId(), entry), incarnation));
+                byBookie.put(bookie, checks.check(bookie, new Place(ledger.ledgerId(), entry), incarnation));
             }
             asked.add(byBookie);
         }
@@ -392,22 +386,12 @@ final class ReplicaRepair {
     private static String reason(Exception e) {
         return e.getCause() == null
                 ? "no answer in time, it may still succeed"
-                : String.valueOf(e.getCause().getMessage());
+                : ClusterErrors.inPlainWords(e.getCause());
     }
 
-    /**
-     * Reads and writes the copy of an entry on one bookie, which BookKeeper's client does not offer: it reads whichever copy answers. Reads fence nobody. Thread-safe;
-     * the client's own time-outs end every request.
-     */
-    private static final class BookieCopies {
-        // An entry on the wire begins with the ledger, the entry, the last confirmed entry and the ledger's length up
-        // to
-        // here, with 8 bytes each.
-        private static final int LAST_CONFIRMED_AT = 16;
-        private static final int LENGTH_AT = 24;
-
-        private final ClientContext context;
-        private final byte[] key;
+    /** Checks single copies, and spares bookies that do not answer. Thread-safe. */
+    private static final class CopyChecks {
+        private final BookieCopies copies;
         private final Map<String, Silence> silent = new ConcurrentHashMap<>();
         /** Null if any bookie may be asked. */
         private volatile @Nullable Set<String> registered;
@@ -434,24 +418,16 @@ final class ReplicaRepair {
             return System.nanoTime() - silence.untilNanos() >= 0 && silent.replace(bookie, silence, Silence.of(next));
         }
 
-        BookieCopies(LedgerClient client) {
-            this.context = client.context();
-            try {
-                this.key = DigestManager.generateMasterKey(LedgerClient.NO_PASSWORD);
-            } catch (GeneralSecurityException e) {
-                throw new IllegalStateException(e);
-            }
+        CopyChecks(BookieCopies copies) {
+            this.copies = copies;
         }
-
-        /** A good copy, with what BookKeeper stores beside the data. */
-        record Entry(byte[] bytes, long lastConfirmed, long ledgerLength) {}
 
         /** Never fails. */
         CompletableFuture<CheckedCopy> check(String bookie, Place place, long incarnation) {
             if (!mayAsk(bookie)) {
                 return CompletableFuture.completedFuture(new CheckedCopy(CopyState.UNREACHABLE, null));
             }
-            return read(bookie, place).handle((entry, e) -> {
+            return copies.read(bookie, place).handle((entry, e) -> {
                 if (e == null) {
                     silent.remove(bookie);
                     try {
@@ -476,86 +452,6 @@ final class ReplicaRepair {
                 }
                 return new CheckedCopy(state, null);
             });
-        }
-
-        /** Fails with a BKException if the bookie does not return a good copy. */
-        CompletableFuture<Entry> read(String bookie, Place place) {
-            var read = new CompletableFuture<Entry>();
-            context.getBookieClient()
-                    .readEntry(
-                            BookieId.parse(bookie),
-                            place.ledgerId(),
-                            place.entryId(),
-                            (code, ledger, entry, buffer, ignored) -> {
-                                if (code != BKException.Code.OK || buffer == null) {
-                                    read.completeExceptionally(BKException.create(code));
-                                    return;
-                                }
-                                try {
-                                    read.complete(entry(place, buffer));
-                                } catch (BKException.BKDigestMatchException e) {
-                                    read.completeExceptionally(e);
-                                }
-                            },
-                            null,
-                            BookieProtocol.FLAG_NONE);
-            return read;
-        }
-
-        private Entry entry(Place place, ByteBuf buffer) throws BKException.BKDigestMatchException {
-            int at = buffer.readerIndex();
-            if (buffer.readableBytes() < DigestManager.METADATA_LENGTH) {
-                throw new BKException.BKDigestMatchException();
-            }
-            long lastConfirmed = buffer.getLong(at + LAST_CONFIRMED_AT);
-            long length = buffer.getLong(at + LENGTH_AT);
-            ByteBuf data = digest(place.ledgerId()).verifyDigestAndReturnData(place.entryId(), buffer);
-            var bytes = new byte[data.readableBytes()];
-            data.readBytes(bytes);
-            return new Entry(bytes, lastConfirmed, length);
-        }
-
-        private DigestManager digest(long ledgerId) {
-            try {
-                return DigestManager.instantiate(
-                        ledgerId, LedgerClient.NO_PASSWORD, DigestType.CRC32C, context.getByteBufAllocator(), true);
-            } catch (GeneralSecurityException e) {
-                throw new IllegalStateException(e);
-            }
-        }
-
-        /**
-         * Stores a copy of an entry. Only for closed ledgers: this is a recovery add, which a bookie also accepts for a fenced ledger.
-         *
-         * @return completes when the copy is durable; fails with a BKException
-         */
-        CompletableFuture<Void> write(String bookie, Place place, Entry entry) {
-            var written = new CompletableFuture<Void>();
-            ReferenceCounted packaged = digest(place.ledgerId())
-                    .computeDigestAndPackageForSending(
-                            place.entryId(),
-                            entry.lastConfirmed(),
-                            entry.ledgerLength(),
-                            Unpooled.wrappedBuffer(entry.bytes()),
-                            key,
-                            BookieProtocol.FLAG_RECOVERY_ADD);
-            try {
-                context.getBookieClient()
-                        .addEntry(
-                                BookieId.parse(bookie),
-                                place.ledgerId(),
-                                key,
-                                place.entryId(),
-                                packaged,
-                                (code, ledger, number, address, ignored) -> LedgerClient.answer(written, code, null),
-                                null,
-                                BookieProtocol.FLAG_RECOVERY_ADD,
-                                false,
-                                WriteFlag.NONE);
-            } finally {
-                packaged.release();
-            }
-            return written;
         }
     }
 }

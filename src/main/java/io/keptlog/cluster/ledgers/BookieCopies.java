@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ledgers;
+
+import io.keptlog.cluster.ledgers.StoredFrame.Place;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.util.ReferenceCounted;
+import java.security.GeneralSecurityException;
+import java.util.concurrent.CompletableFuture;
+import org.apache.bookkeeper.client.BKException;
+import org.apache.bookkeeper.client.ClientContext;
+import org.apache.bookkeeper.client.api.WriteFlag;
+import org.apache.bookkeeper.net.BookieId;
+import org.apache.bookkeeper.proto.BookieProtocol;
+import org.apache.bookkeeper.proto.DataFormats.LedgerMetadataFormat.DigestType;
+import org.apache.bookkeeper.proto.checksum.DigestManager;
+
+/**
+ * Reads and writes the copy of an entry on one bookie, which BookKeeper's client does not offer: it reads whichever copy answers. Reads fence nobody. Thread-safe;
+ * the client's own time-outs end every request.
+ */
+public final class BookieCopies {
+    // On the wire, an entry begins with its ledger, its ID, the last confirmed entry and the
+    // length of the ledger up to here, with 8 bytes each.
+    private static final int LAST_CONFIRMED_AT = 16;
+    private static final int LENGTH_AT = 24;
+
+    private final ClientContext context;
+    private final byte[] key;
+
+    public BookieCopies(LedgerClient client) {
+        this.context = client.context();
+        try {
+            this.key = DigestManager.generateMasterKey(LedgerClient.NO_PASSWORD);
+        } catch (GeneralSecurityException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    /** A good copy, with what BookKeeper stores beside the data. */
+    public record Entry(byte[] bytes, long lastConfirmed, long ledgerLength) {}
+
+    /** Fails with a BKException if the bookie does not return a good copy. */
+    public CompletableFuture<Entry> read(String bookie, Place place) {
+        var read = new CompletableFuture<Entry>();
+        context.getBookieClient()
+                .readEntry(
+                        BookieId.parse(bookie),
+                        place.ledgerId(),
+                        place.entryId(),
+                        (code, ledger, entry, buffer, ignored) -> {
+                            if (code != BKException.Code.OK || buffer == null) {
+                                read.completeExceptionally(BKException.create(code));
+                                return;
+                            }
+                            try {
+                                read.complete(entry(place, buffer));
+                            } catch (BKException.BKDigestMatchException e) {
+                                read.completeExceptionally(e);
+                            }
+                        },
+                        null,
+                        BookieProtocol.FLAG_NONE);
+        return read;
+    }
+
+    private Entry entry(Place place, ByteBuf buffer) throws BKException.BKDigestMatchException {
+        int at = buffer.readerIndex();
+        if (buffer.readableBytes() < DigestManager.METADATA_LENGTH) {
+            throw new BKException.BKDigestMatchException();
+        }
+        long lastConfirmed = buffer.getLong(at + LAST_CONFIRMED_AT);
+        long length = buffer.getLong(at + LENGTH_AT);
+        ByteBuf data = digest(place.ledgerId()).verifyDigestAndReturnData(place.entryId(), buffer);
+        var bytes = new byte[data.readableBytes()];
+        data.readBytes(bytes);
+        return new Entry(bytes, lastConfirmed, length);
+    }
+
+    private DigestManager digest(long ledgerId) {
+        try {
+            return DigestManager.instantiate(
+                    ledgerId, LedgerClient.NO_PASSWORD, DigestType.CRC32C, context.getByteBufAllocator(), true);
+        } catch (GeneralSecurityException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    /**
+     * Stores a copy of an entry. Only for closed ledgers: this is a recovery add, which a bookie also accepts for a fenced ledger.
+     *
+     * @return completes when the copy is durable; fails with a BKException
+     */
+    public CompletableFuture<Void> write(String bookie, Place place, Entry entry) {
+        var written = new CompletableFuture<Void>();
+        ReferenceCounted packaged = digest(place.ledgerId())
+                .computeDigestAndPackageForSending(
+                        place.entryId(),
+                        entry.lastConfirmed(),
+                        entry.ledgerLength(),
+                        Unpooled.wrappedBuffer(entry.bytes()),
+                        key,
+                        BookieProtocol.FLAG_RECOVERY_ADD);
+        try {
+            context.getBookieClient()
+                    .addEntry(
+                            BookieId.parse(bookie),
+                            place.ledgerId(),
+                            key,
+                            place.entryId(),
+                            packaged,
+                            (code, ledger, number, address, ignored) -> LedgerClient.answer(written, code, null),
+                            null,
+                            BookieProtocol.FLAG_RECOVERY_ADD,
+                            false,
+                            WriteFlag.NONE);
+        } finally {
+            packaged.release();
+        }
+        return written;
+    }
+}
