@@ -58,7 +58,7 @@ final class ManagedLedgers {
         // By default, it visits every managed ledger a hundred times a second to evict from that cache.
         config.setCacheEvictionIntervalMs(TimeUnit.MINUTES.toMillis(10));
         config.setNumManagedLedgerSchedulerThreads(2);
-        factory = new ManagedLedgerFactoryImpl(metadata, bookKeeper, config);
+        factory = new LabellingFactory(metadata, bookKeeper, config);
     }
 
     static ManagedLedgerConfig config(QuorumPolicy policy, boolean createIfMissing) {

@@ -449,4 +449,24 @@ class LedgerLogTest {
         log.append(sent(3, 1), soon());
         assertThat(log.deleteSegments(3, Gap.Reason.RETENTION)).hasSize(1);
     }
+
+    @Test
+    void ledgersAreLabelledAsKeptlogsAndNotAsPulsars() {
+        try (LedgerLog log = broker.create(LedgerFixture.newSpec(Durability.REPLICATED), POLICY)) {
+            long first = log.openLedger();
+            appendAndRoll(log);
+            for (long ledgerId : List.of(first, log.openLedger())) {
+                assertThat(broker.client.find(ledgerId, soon()).getCustomMetadata())
+                        .containsKey("keptlog")
+                        .containsEntry("application", "keptlog".getBytes(StandardCharsets.UTF_8));
+            }
+        }
+    }
+
+    private static void appendAndRoll(LedgerLog log) {
+        append(log, "message");
+        long ended = log.openLedger();
+        log.endLedger();
+        Await.until("the next ledger", Duration.ofMinutes(1), () -> log.openLedger() > ended);
+    }
 }
