@@ -3,9 +3,11 @@ info:
   description: "A message log over HTTP whose acknowledgements say which failures\
     \ a message survives. Compatible with the HTTP API of Apache Iggy, with receipts,\
     \ barriers and recovery reports added. To try the examples, log in with \"Authorize\"\
-    , then create the stream and the topic, and send a message. This page rounds numbers\
-    \ above 2^53 in responses, such as message IDs; curl and the console show all\
-    \ digits."
+    , then create the stream and the topic, and send a message. A member, query parameter\
+    \ or Keptlog-* header that a path does not read is a 400 if it plainly asks for\
+    \ something other than what takes effect; otherwise the reply has a Keptlog-Warning\
+    \ header. This page rounds numbers above 2^53 in responses, such as message IDs;\
+    \ curl and the console show all digits."
   license:
     name: Apache-2.0
     url: https://www.apache.org/licenses/LICENSE-2.0
@@ -1844,8 +1846,8 @@ paths:
           enum:
           - offset
           - epoch
-      - description: "The id of the last event that this reader received. The live\
-          \ stream continues after it, whatever kind and value say. Browsers send\
+      - description: "The id of the last event that this reader received. The stream\
+          \ or poll continues after it, whatever kind and value say. Browsers send\
           \ this header automatically."
         in: header
         name: Last-Event-ID
@@ -1863,6 +1865,10 @@ paths:
                 format: binary
             text/event-stream:
               example: |+
+                id: 40
+                event: heartbeat
+                data: {"partition_id":0,"current_offset":41,"next_offset":41,"epoch":7}
+
                 id: 41
                 data: {"header":{"checksum":1,"id":7,"offset":41,"timestamp":1796032800000000,"origin_timestamp":1796032800000000,"user_headers_length":0,"payload_length":5,"reserved":0},"payload":"aGVsbG8=","user_headers":[]}
 
@@ -2039,8 +2045,10 @@ paths:
           $ref: "#/components/responses/Refused408"
         "409":
           description: "sequence_gap: expected_sequence is the next sequence to send.\
-            \ producer_fenced: the producer has already written with a newer epoch.\
-            \ Nothing was stored."
+            \ sequence_reused: a key chose the partition, and other messages are stored\
+            \ there under these sequence numbers. producer_fenced: the producer has\
+            \ already written with a newer epoch. Each has partition_id. Nothing was\
+            \ stored."
         "412":
           description: "offset_mismatch: the first message would not get the expected\
             \ offset; end_offset is the next offset to be given. Nothing was stored."
@@ -3503,6 +3511,12 @@ components:
           format: uint64
           example: 40
           minimum: 0
+        content_differs:
+          type:
+          - boolean
+          - "null"
+          description: "Only if true. Other messages are stored under sequence numbers\
+            \ of this request; they stay, and these were not stored."
         copies:
           type: integer
           format: int32
@@ -3689,8 +3703,7 @@ components:
       - name
     CreateTopic:
       type: object
-      description: "A new topic. Unknown options are refused, and so are options outside\
-        \ of 'options' that are not listed here. Other unknown members are ignored."
+      description: A new topic. Unknown options are refused.
       properties:
         compression_algorithm:
           type:
@@ -4833,8 +4846,8 @@ components:
           description: Applies to the next ledger.
     SendMessages:
       type: object
-      description: Messages for one partition. Unknown members are refused here and
-        ignored inside a message.
+      description: "Messages for one partition. Unknown members are refused here.\
+        \ Inside a message they get a Keptlog-Warning, unless they ask for a setting."
       example:
         messages:
         - payload: aGVsbG8=

@@ -8,6 +8,8 @@ info:
   description: >-
     A message log over HTTP whose acknowledgements say which failures a message survives. Compatible with the HTTP API of Apache Iggy,
     with receipts, barriers and recovery reports added. To try the examples, log in with "Authorize", then create the stream and the topic, and send a message.
+    A member, query parameter or Keptlog-* header that a path does not read is a 400 if it plainly asks for something other than what
+    takes effect; otherwise the reply has a Keptlog-Warning header.
     This page rounds numbers above 2^53 in responses, such as message IDs; curl and the console show all digits.
   license: {name: Apache-2.0, url: https://www.apache.org/licenses/LICENSE-2.0}
 # Relative to /v3/api-docs, so that it holds below a proxy's prefix.
@@ -99,7 +101,7 @@ paths:
         - name: Last-Event-ID
           in: header
           description: >-
-            The id of the last event that this reader received. The live stream continues after it, whatever kind and value say. Browsers
+            The id of the last event that this reader received. The stream or poll continues after it, whatever kind and value say. Browsers
             send this header automatically.
           schema: {type: string}
       responses:
@@ -110,6 +112,10 @@ paths:
             application/octet-stream: {schema: {type: string, format: binary}}
             text/event-stream:
               example: |+
+                id: 40
+                event: heartbeat
+                data: {"partition_id":0,"current_offset":41,"next_offset":41,"epoch":7}
+
                 id: 41
                 data: {"header":{"checksum":1,"id":7,"offset":41,"timestamp":1796032800000000,"origin_timestamp":1796032800000000,"user_headers_length":0,"payload_length":5,"reserved":0},"payload":"aGVsbG8=","user_headers":[]}
 
@@ -188,8 +194,9 @@ paths:
             Iggy-Durability: {description: none., schema: {type: string}}
         "409":
           description: >-
-            sequence_gap: expected_sequence is the next sequence to send. producer_fenced: the producer has already written with a newer
-            epoch. Nothing was stored.
+            sequence_gap: expected_sequence is the next sequence to send. sequence_reused: a key chose the partition, and other messages are
+            stored there under these sequence numbers. producer_fenced: the producer has already written with a newer epoch. Each has
+            partition_id. Nothing was stored.
         "412":
           description: >-
             offset_mismatch: the first message would not get the expected offset; end_offset is the next offset to be given. Nothing was
@@ -391,7 +398,7 @@ components:
         messages:
           - {payload: aGVsbG8=}
           - {id: 7, payload: d29ybGQ=}
-      description: Messages for one partition. Unknown members are refused here and ignored inside a message.
+      description: Messages for one partition. Unknown members are refused here. Inside a message they get a Keptlog-Warning, unless they ask for a setting.
       properties:
         partitioning: {$ref: "#/components/schemas/Partitioning"}
         messages: {type: array, items: {$ref: "#/components/schemas/Message"}}
@@ -461,6 +468,9 @@ components:
           minimum: 0
           example: 42
           description: Everything in the partition before it is on stable storage.
+        content_differs:
+          type: [boolean, "null"]
+          description: Only if true. Other messages are stored under sequence numbers of this request; they stay, and these were not stored.
         ledger_id: {type: [integer, "null"], format: int64, description: Only in a cluster.}
         entry_id: {type: [integer, "null"], format: int64, description: Only in a cluster.}
   responses:

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http;
 
+import io.keptlog.http.edge.Accept;
 import io.swagger.v3.oas.annotations.Hidden;
+import jakarta.servlet.http.HttpServletRequest;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import org.jspecify.annotations.Nullable;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.io.ClassPathResource;
 import org.springframework.http.CacheControl;
@@ -12,7 +13,6 @@ import org.springframework.http.HttpHeaders;
 import org.springframework.http.MediaType;
 import org.springframework.http.ResponseEntity;
 import org.springframework.web.bind.annotation.GetMapping;
-import org.springframework.web.bind.annotation.RequestHeader;
 import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.servlet.config.annotation.ResourceHandlerRegistry;
 import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
@@ -27,9 +27,8 @@ class ConsoleController {
     /** Browsers ask for text/html; curl and API clients do not. */
     @Hidden
     @GetMapping("/")
-    ResponseEntity<byte[]> root(@RequestHeader(name = HttpHeaders.ACCEPT, required = false) @Nullable String accept)
-            throws IOException {
-        boolean browser = accept != null && accept.contains(MediaType.TEXT_HTML_VALUE);
+    ResponseEntity<byte[]> root(HttpServletRequest request) throws IOException {
+        boolean browser = Accept.of(request).names(MediaType.TEXT_HTML);
         return ResponseEntity.ok()
                 .contentType(browser ? HTML : MediaType.TEXT_PLAIN)
                 .varyBy(HttpHeaders.ACCEPT)

@@ -6,18 +6,22 @@ import io.keptlog.access.Authenticator;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
+import io.keptlog.domain.message.Slice;
 import io.keptlog.http.codec.PollWriter;
 import io.keptlog.http.edge.ErrorWriter;
 import io.keptlog.http.edge.HttpSettings;
 import io.keptlog.service.LiveReaders;
 import io.keptlog.service.LiveReaders.LiveCursor;
 import io.keptlog.service.PollService.PollRequest;
+import io.keptlog.service.PollService.PollStart;
 import io.keptlog.service.PollService.Polled;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -60,18 +64,17 @@ public class LiveStreamHandler {
 
     /**
      * @param poll where the stream starts
-     * @param resumed whether the reader has already received the message before that
      * @param withEpoch whether event ids include the epoch
-     */
-    record Wanted(PollRequest poll, boolean resumed, boolean withEpoch) {}
-
-    /**
      * @param check throws when the caller may no longer poll this topic; runs again while the stream lasts
      */
-    void serve(Wanted wanted, Runnable check, HttpServletRequest request, HttpServletResponse response)
+    void serve(
+            PollRequest poll,
+            boolean withEpoch,
+            Runnable check,
+            HttpServletRequest request,
+            HttpServletResponse response)
             throws IOException {
-        LiveCursor cursor =
-                readers.open(wanted.poll(), wanted.resumed(), access.caller().userId());
+        LiveCursor cursor = readers.open(poll, access.caller().userId());
         boolean begun = false;
         try {
             if ("HEAD".equals(request.getMethod())) {
@@ -85,9 +88,8 @@ public class LiveStreamHandler {
             String credentials = request.getHeader(HttpHeaders.AUTHORIZATION);
             String address = request.getRemoteAddr();
             Runnable recheck = () -> authenticator.recheck(credentials, address, check);
-            var unused = Thread.ofVirtual()
-                    .name("live-stream")
-                    .start(() -> run(cursor, connection, recheck, wanted.withEpoch()));
+            var unused =
+                    Thread.ofVirtual().name("live-stream").start(() -> run(cursor, connection, recheck, withEpoch));
             begun = true;
         } catch (ServletException e) {
             throw new IllegalStateException("the connection could not be upgraded", e);
@@ -146,6 +148,7 @@ public class LiveStreamHandler {
         long heartbeatNanos = settings.liveHeartbeat().toNanos();
         long heartbeatAt = System.nanoTime() + heartbeatNanos;
         long recheckAt = System.nanoTime() + RECHECK_NANOS;
+        boolean opened = false;
         while (!connection.isGone()) {
             if (cursor.isStopping()) {
                 throw LiveReaders.stopped();
@@ -155,9 +158,17 @@ public class LiveStreamHandler {
                 recheckAt = System.nanoTime() + RECHECK_NANOS;
             }
             try (Polled polled = cursor.next()) {
-                if (polled.gap() != null || polled.slice().count() > 0 || System.nanoTime() - heartbeatAt >= 0) {
+                if (!opened
+                        || polled.gap() != null
+                        || polled.slice().count() > 0
+                        || System.nanoTime() - heartbeatAt >= 0) {
                     OutputStream out = connection.writing(settings.liveStall().toNanos());
-                    writer.writeEvents(polled, cursor.nextOffset(), withEpoch, out);
+                    if (opened) {
+                        writer.writeEvents(polled, cursor.nextOffset(), withEpoch, out);
+                    } else {
+                        writeOpening(cursor, polled, withEpoch, out);
+                        opened = true;
+                    }
                     out.flush();
                     heartbeatAt = System.nanoTime() + heartbeatNanos;
                     continue;
@@ -166,6 +177,25 @@ public class LiveStreamHandler {
             cursor.sleep(heartbeatAt - System.nanoTime());
             // The reader may have lost its rights while it waited.
             recheckAt = System.nanoTime();
+        }
+    }
+
+    /** Puts a heartbeat with an id before the first message. It follows a gap, so that a reader who resumes from it has been told of that. */
+    private void writeOpening(LiveCursor cursor, Polled polled, boolean withEpoch, OutputStream out)
+            throws IOException {
+        Slice slice = polled.slice();
+        PollStart position =
+                slice.count() > 0 ? new PollStart(PollStart.Kind.OFFSET, slice.startOffset()) : cursor.position();
+        long next = slice.count() > 0 ? slice.startOffset() : cursor.nextOffset();
+        var nothing = new Slice(List.of(), next, 0, slice.endOffset(), slice.epoch(), null, () -> {});
+        if (polled.gap() != null) {
+            writer.writeEvents(polled.with(nothing, polled.gap()), next, withEpoch, out);
+        }
+        String id = EventId.of(position, slice.endOffset()) + (withEpoch ? "@" + slice.epoch() : "");
+        out.write(("id: " + id + "\n").getBytes(StandardCharsets.US_ASCII));
+        writer.writeEvents(polled.with(nothing, null), next, withEpoch, out);
+        if (slice.count() > 0) {
+            writer.writeEvents(polled.with(slice, null), cursor.nextOffset(), withEpoch, out);
         }
     }
 }

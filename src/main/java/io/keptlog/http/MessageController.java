@@ -6,6 +6,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.edge.MessageRequests;
+import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.service.ProduceService;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.Parameter;
@@ -63,6 +64,7 @@ class MessageController implements MessageRequests {
     }
 
     @Operation(hidden = true)
+    @ChecksExtras
     @PostMapping
     void send(HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotSupportedException {
@@ -72,6 +74,7 @@ class MessageController implements MessageRequests {
     }
 
     @Operation(hidden = true)
+    @ChecksExtras
     @GetMapping
     void poll(HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
@@ -80,12 +83,14 @@ class MessageController implements MessageRequests {
     }
 
     @Operation(hidden = true)
+    @ChecksExtras
     @GetMapping(DEFERRED)
     void pollDeferred(HttpServletRequest request, HttpServletResponse response) throws IOException {
         poll.serveDeferred(resources.topic(request, AccessControl::pollMessages), false, request, response);
     }
 
     @Operation(hidden = true)
+    @ChecksExtras
     @PostMapping(DEFERRED)
     void pollDeferredAndCommit(HttpServletRequest request, HttpServletResponse response) throws IOException {
         poll.serveDeferred(resources.topic(request, AccessControl::pollMessages), true, request, response);

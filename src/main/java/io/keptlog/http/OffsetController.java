@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http;
 
-import com.fasterxml.jackson.annotation.JsonAnySetter;
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.keptlog.access.AccessControl;
@@ -13,18 +12,23 @@ import io.keptlog.domain.PartitionContext;
 import io.keptlog.http.PartitionController.ContextBody;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues.U64;
+import io.keptlog.http.extras.ChecksExtras;
+import io.keptlog.http.extras.RouteExtras;
+import io.keptlog.http.extras.Setting;
+import io.keptlog.service.CatalogService;
 import io.keptlog.service.OffsetService;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.Parameter;
 import io.swagger.v3.oas.annotations.media.Schema;
 import io.swagger.v3.oas.annotations.tags.Tag;
 import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
 import jakarta.validation.Valid;
 import jakarta.validation.constraints.Max;
 import jakarta.validation.constraints.Min;
 import jakarta.validation.constraints.NotNull;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpStatus;
 import org.springframework.web.bind.annotation.DeleteMapping;
@@ -47,9 +51,11 @@ class OffsetController {
     private static final Identifier DEFAULT_CONSUMER = new Identifier.Numeric(1);
 
     private final OffsetService offsets;
+    private final CatalogService catalog;
     private final ResourceAccess resources;
 
-    OffsetController(OffsetService offsets, ResourceAccess resources) {
+    OffsetController(OffsetService offsets, CatalogService catalog, ResourceAccess resources) {
+        this.catalog = catalog;
         this.offsets = offsets;
         this.resources = resources;
     }
@@ -60,19 +66,21 @@ class OffsetController {
                     + " consumer_offset_durability promises. A lower offset rewinds the consumer.")
     @PutMapping("/consumer-offsets")
     @ResponseStatus(HttpStatus.NO_CONTENT)
-    void storeConsumerOffset(HttpServletRequest http, @Valid @RequestBody StoreOffset request) {
+    @ChecksExtras
+    void storeConsumerOffset(
+            HttpServletRequest http, HttpServletResponse response, @Valid @RequestBody StoreOffset request) {
         Identifier consumer = request.consumerId() == null
                 ? DEFAULT_CONSUMER
                 : request.consumerId().identifier();
         long partition = request.partitionId() == null ? 0 : request.partitionId();
         var place = place(
                 http,
+                response,
                 request.consumerKind(),
                 consumer,
                 partition,
                 request.context() == null ? null : request.context().context());
-        Misplaced.OFFSET.refuseMembers(request.others());
-        Misplaced.STORE_QUERY.refuseParameters(http);
+
         offsets.store(place, request.offset().bits());
     }
 
@@ -80,8 +88,10 @@ class OffsetController {
             summary = "Get a stored offset",
             description = "Needs poll_messages. 404 when this consumer has not stored an offset for this partition.")
     @GetMapping("/consumer-offsets")
+    @ChecksExtras
     OffsetReply getConsumerOffset(
             HttpServletRequest http,
+            HttpServletResponse response,
             @Parameter(description = "Number or name. Default 1.", example = "billing")
                     @RequestParam(name = CONSUMER_ID, required = false)
                     @Nullable
@@ -96,7 +106,7 @@ class OffsetController {
                     String partitionId) {
         Identifier consumer = consumerId == null ? DEFAULT_CONSUMER : Identifier.parse(consumerId, CONSUMER_ID);
         long partition = WireValues.u32(partitionId, "partition_id", 0);
-        return OffsetReply.of(offsets.get(place(http, consumerKind, consumer, partition, null)));
+        return OffsetReply.of(offsets.get(place(http, response, consumerKind, consumer, partition, null)));
     }
 
     @Operation(
@@ -105,8 +115,10 @@ class OffsetController {
                     + " consumer_offset_durability promises.")
     @DeleteMapping("/consumer-offsets/{consumer_id}")
     @ResponseStatus(HttpStatus.NO_CONTENT)
+    @ChecksExtras
     void deleteConsumerOffset(
             HttpServletRequest http,
+            HttpServletResponse response,
             @PathVariable(CONSUMER_ID) String consumerId,
             @Parameter(description = "consumer (default) or consumer_group.", example = "consumer")
                     @RequestParam(name = CONSUMER_KIND, required = false)
@@ -117,7 +129,7 @@ class OffsetController {
                     @Nullable
                     String partitionId) {
         long partition = WireValues.u32(partitionId, "partition_id", 0);
-        offsets.delete(place(http, consumerKind, Identifier.parse(consumerId, CONSUMER_ID), partition, null));
+        offsets.delete(place(http, response, consumerKind, Identifier.parse(consumerId, CONSUMER_ID), partition, null));
     }
 
     @Operation(
@@ -130,16 +142,35 @@ class OffsetController {
         return ConsumersReply.of(offsets.list(at.stream(), at.topic()));
     }
 
-    /** Also checks the caller's permission. */
+    /** Also checks the caller's permission, and the request's extras. */
     private OffsetService.Place place(
             HttpServletRequest http,
+            HttpServletResponse response,
             @Nullable String consumerKind,
             Identifier consumer,
             long partition,
             @Nullable PartitionContext context) {
         Topic at = resources.topic(http, AccessControl::pollMessages);
-        Misplaced.OFFSET.refuseParameters(http);
-        return new OffsetService.Place(at.stream(), at.topic(), kind(consumerKind), consumer, partition, context);
+        ConsumerKey.Kind kind = kind(consumerKind);
+        RouteExtras.check(http, response, () -> {
+            String where = http.getMethod().equals("PUT") ? "the member" : "the query parameter";
+            var all = new ArrayList<>(
+                    ConsumerExtras.of(where, partition, consumer, kind == ConsumerKey.Kind.CONSUMER_GROUP));
+            if (http.getMethod().equals("PUT") || http.getMethod().equals("DELETE")) {
+                all.add(Setting.of(
+                        "durability",
+                        "The topic's option consumer_offset_durability decides how durable an offset is.",
+                        value -> Setting.isSame(
+                                value,
+                                catalog.topic(at.stream(), at.topic())
+                                        .entry()
+                                        .options()
+                                        .consumerOffsetDurability()
+                                        .wireName())));
+            }
+            return all;
+        });
+        return new OffsetService.Place(at.stream(), at.topic(), kind, consumer, partition, context);
     }
 
     private static ConsumerKey.Kind kind(@Nullable String text) {
@@ -169,8 +200,7 @@ class OffsetController {
                             example = "0")
                     U64 offset,
             @Valid @Schema(description = "The incarnation that was read; null or absent: the present one.") @Nullable
-                    ContextBody context,
-            @Schema(hidden = true) @JsonAnySetter @Nullable Map<String, @Nullable Object> others) {}
+                    ContextBody context) {}
 
     /** In JSON, a number or a string; a string of digits is a number. */
     @Schema(

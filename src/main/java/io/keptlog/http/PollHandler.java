@@ -14,8 +14,12 @@ import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.codec.ContextParser;
 import io.keptlog.http.codec.PollWriter;
+import io.keptlog.http.edge.Accept;
+import io.keptlog.http.edge.ClosedByClient;
 import io.keptlog.http.edge.RequestBudget;
+import io.keptlog.http.extras.Warnings;
 import io.keptlog.service.LiveReaders;
+import io.keptlog.service.PollService;
 import io.keptlog.service.PollService.PollRequest;
 import io.keptlog.service.PollService.PollStart;
 import io.keptlog.service.PollService.Polled;
@@ -26,14 +30,13 @@ import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import org.springframework.http.HttpHeaders;
-import org.springframework.http.InvalidMediaTypeException;
 import org.springframework.http.MediaType;
 import org.springframework.stereotype.Component;
-import org.springframework.util.MimeTypeUtils;
 import org.springframework.web.HttpMediaTypeNotAcceptableException;
 
 /**
@@ -59,12 +62,12 @@ class PollHandler {
     /** How much longer than its wait a client must be ready to wait for the reply. */
     private static final long DEFERRED_POLL_MARGIN_MICROS = 1_000_000;
 
-    private static final String LAST_EVENT_ID = "Last-Event-ID";
     private static final long DEFAULT_COUNT = 10;
     private static final List<MediaType> OFFERED =
             List.of(MediaType.APPLICATION_JSON, MediaType.APPLICATION_OCTET_STREAM, MediaType.TEXT_EVENT_STREAM);
 
     private final LiveReaders readers;
+    private final PollService polls;
     private final LiveStreamHandler live;
     private final AccessControl access;
     private final ResourceAccess resources;
@@ -73,12 +76,14 @@ class PollHandler {
 
     PollHandler(
             LiveReaders readers,
+            PollService polls,
             LiveStreamHandler live,
             AccessControl access,
             ResourceAccess resources,
             RequestBudget budget,
             PollWriter writer) {
         this.readers = readers;
+        this.polls = polls;
         this.live = live;
         this.access = access;
         this.resources = resources;
@@ -91,19 +96,22 @@ class PollHandler {
      */
     void serve(Topic at, HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
-        MediaType form = form(request.getHeader(HttpHeaders.ACCEPT));
+        MediaType form = Accept.of(request).choose(OFFERED);
+        boolean raw = form.equals(MediaType.APPLICATION_OCTET_STREAM);
+        PollRequest wanted = pollRequest(request, at, raw ? RAW_POLL_COUNT_MAX : Limits.POLL_COUNT_MAX);
         if (form.equals(MediaType.TEXT_EVENT_STREAM)) {
+            examine(PollExtras.STREAM, wanted, Duration.ZERO, request, response);
             live.serve(
-                    liveRequest(request, at),
+                    wanted,
+                    idsWithEpoch(request),
                     () -> resources.topic(at, AccessControl::pollMessages),
                     request,
                     response);
             return;
         }
-        boolean raw = form.equals(MediaType.APPLICATION_OCTET_STREAM);
-        PollRequest wanted = pollRequest(request, at, raw ? RAW_POLL_COUNT_MAX : Limits.POLL_COUNT_MAX);
         Duration wait = maxWait(request.getParameter("wait"));
-        try (Polled polled = await(wanted, wait, at, request)) {
+        examine(PollExtras.PLAIN, wanted, wait, request, response);
+        try (Polled polled = await(wanted, wait, at, request, response)) {
             response.setStatus(HttpServletResponse.SC_OK);
             if (raw) {
                 replyRaw(polled, response);
@@ -128,7 +136,9 @@ class PollHandler {
                     "A GET cannot store an offset, because a proxy may repeat it: send a POST, or auto_commit=false.",
                     "auto_commit");
         }
-        try (Polled polled = await(wanted, deferredWait(request), at, request)) {
+        Duration wait = deferredWait(request);
+        examine(PollExtras.DEFERRED, wanted, wait, request, response);
+        try (Polled polled = await(wanted, wait, at, request, response)) {
             response.setStatus(HttpServletResponse.SC_OK);
             response.setContentType(MediaType.APPLICATION_JSON_VALUE);
             writer.writeJson(polled, response.getOutputStream());
@@ -140,43 +150,62 @@ class PollHandler {
         }
     }
 
-    private Polled await(PollRequest wanted, Duration wait, Topic at, HttpServletRequest request) {
+    private Polled await(
+            PollRequest wanted, Duration wait, Topic at, HttpServletRequest request, HttpServletResponse response) {
         int userId = wait.isZero() ? 0 : access.caller().userId();
         Consumer<Runnable> aroundWait = sleep -> {
             budget.whileWaiting(userId, sleep);
             resources.again(request, at, AccessControl::pollMessages);
         };
-        return readers.poll(wanted, wait, userId, aroundWait);
+        BooleanSupplier gone = () -> {
+            boolean closed = ClosedByClient.test(request);
+            if (closed) {
+                Warnings.add(
+                        response,
+                        "offset_not_stored",
+                        "The client closed its side of the connection during the wait, so auto_commit had no effect.");
+            }
+            return closed;
+        };
+        return readers.poll(wanted, wait, userId, aroundWait, gone);
     }
 
-    /** The first form that the client accepts, JSON if it does not say. */
-    private static MediaType form(@Nullable String accept) throws HttpMediaTypeNotAcceptableException {
-        if (accept == null
-                || accept.isBlank()
-                || accept.equals(MediaType.APPLICATION_JSON_VALUE)
-                || accept.equals(MediaType.ALL_VALUE)) {
-            return MediaType.APPLICATION_JSON;
+    /** Refuses or warns where the poll would not do what its sender probably means. */
+    private void examine(
+            PollExtras extras,
+            PollRequest poll,
+            Duration wait,
+            HttpServletRequest request,
+            HttpServletResponse response) {
+        extras.check(poll, wait, request, response);
+        if (request.getParameter("partition_id") == null) {
+            int partitions = polls.partitionsCount(poll);
+            if (partitions > 1) {
+                Warnings.add(
+                        response,
+                        "only_partition_0",
+                        "The topic has " + partitions
+                                + " partitions, and a poll without 'partition_id' reads only partition 0.");
+            }
         }
-        try {
-            List<MediaType> accepted = MediaType.parseMediaTypes(accept);
-            MimeTypeUtils.sortBySpecificity(accepted);
-            for (MediaType type : accepted) {
-                for (MediaType offered : OFFERED) {
-                    if (type.isCompatibleWith(offered)) {
-                        return offered;
-                    }
+        switch (poll.start().kind()) {
+            case TIMESTAMP -> UnitWarnings.timestamp(response, poll.start().value());
+            case FIRST, LAST, NEXT -> {
+                if (WireValues.u64(request.getParameter("value"), "value", 0) != 0) {
+                    Warnings.add(
+                            response,
+                            "ignored",
+                            "The query parameter 'value' has an effect only with kind=offset or kind=timestamp.");
                 }
             }
-        } catch (InvalidMediaTypeException e) {
-            throw new HttpMediaTypeNotAcceptableException("The Accept header is not valid.");
+            case OFFSET, RESUME -> {}
         }
-        throw new HttpMediaTypeNotAcceptableException(OFFERED);
     }
 
     // --- what the request says ---
 
     private static PollRequest pollRequest(HttpServletRequest request, Topic at, int countMax) {
-        Misplaced.POLL.refuseParameters(request);
+
         String consumerKind = request.getParameter("consumer_kind");
         if (consumerKind != null && !consumerKind.equals("consumer")) {
             throw new KeptlogException(
@@ -187,6 +216,17 @@ class PollHandler {
         }
         String consumer = request.getParameter("consumer_id");
         long count = WireValues.u32(request.getParameter("count"), "count", DEFAULT_COUNT);
+        PollStart.Kind kind = kind(request.getParameter("kind"));
+        long value = WireValues.u64(request.getParameter("value"), "value", 0);
+        var start = new PollStart(kind, kind == PollStart.Kind.LAST ? count : value);
+        long epoch = epoch(request.getParameter("epoch"), "epoch");
+        // Browsers send this by themselves when they open the same URL again.
+        String last = request.getHeader(EventId.HEADER);
+        if (last != null && !last.isEmpty()) {
+            int mark = last.indexOf('@');
+            start = EventId.parse(mark < 0 ? last : last.substring(0, mark));
+            epoch = mark < 0 ? epoch : epoch(last.substring(mark + 1), EventId.HEADER);
+        }
         return new PollRequest(
                 at.stream(),
                 at.topic(),
@@ -194,13 +234,14 @@ class PollHandler {
                 consumer == null
                         ? ConsumerKey.DEFAULT
                         : ConsumerKey.consumer(Identifier.parse(consumer, "consumer_id")),
-                new PollStart(
-                        kind(request.getParameter("kind")), WireValues.u64(request.getParameter("value"), "value", 0)),
+                start,
                 (int) Math.min(count, countMax),
                 POLL_MAX_BYTES,
-                WireValues.flag(request.getParameter("auto_commit"), "auto_commit"),
+                // The reply to HEAD has no messages.
+                WireValues.flag(request.getParameter("auto_commit"), "auto_commit")
+                        && !request.getMethod().equals("HEAD"),
                 visibility(request.getParameter("visibility")),
-                epoch(request.getParameter("epoch"), "epoch"),
+                epoch,
                 1,
                 ContextParser.parse(request.getParameter("context")));
     }
@@ -298,30 +339,14 @@ class PollHandler {
         return Duration.of(micros, ChronoUnit.MICROS);
     }
 
-    /** A live stream starts after the last event that the reader has (browsers send its id by themselves), otherwise like a poll. */
-    private static LiveStreamHandler.Wanted liveRequest(HttpServletRequest request, Topic at) {
-        PollRequest poll = pollRequest(request, at, Limits.POLL_COUNT_MAX);
-        boolean withEpoch =
-                switch (request.getParameter("ids")) {
-                    case null -> false;
-                    case "offset" -> false;
-                    case "epoch" -> true;
-                    default -> throw new KeptlogException(
-                            ErrorCode.INVALID_COMMAND,
-                            "'ids' must be offset, or epoch for ids like offset@epoch.",
-                            "ids");
-                };
-        String last = request.getHeader(LAST_EVENT_ID);
-        if (last == null || last.isEmpty()) {
-            return new LiveStreamHandler.Wanted(poll, false, withEpoch);
-        }
-        int mark = last.indexOf('@');
-        long seen = WireValues.u64(mark < 0 ? last : last.substring(0, mark), LAST_EVENT_ID);
-        long epoch = mark < 0 ? poll.epoch() : epoch(last.substring(mark + 1), LAST_EVENT_ID);
-        // No partition holds 2^63 messages: such an event was never sent.
-        long next = seen < 0 || seen == Long.MAX_VALUE ? Long.MAX_VALUE : seen + 1;
-        PollRequest resumed = poll.from(next, Limits.LIVE_BATCH_MESSAGES, Limits.LIVE_BATCH_BYTES, epoch);
-        return new LiveStreamHandler.Wanted(resumed, true, withEpoch || mark >= 0);
+    private static boolean idsWithEpoch(HttpServletRequest request) {
+        String last = request.getHeader(EventId.HEADER);
+        return switch (Objects.requireNonNullElse(request.getParameter("ids"), "offset")) {
+            case "offset" -> last != null && last.contains("@");
+            case "epoch" -> true;
+            default -> throw new KeptlogException(
+                    ErrorCode.INVALID_COMMAND, "'ids' must be offset, or epoch for ids like offset@epoch.", "ids");
+        };
     }
 
     // --- replies ---

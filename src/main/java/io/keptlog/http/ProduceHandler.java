@@ -7,10 +7,13 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
+import io.keptlog.http.ProduceExtras.Form;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.codec.ProduceCodec;
 import io.keptlog.http.codec.ProduceCodec.ProduceBody;
+import io.keptlog.http.extras.Warnings;
 import io.keptlog.service.ProduceService;
+import io.keptlog.service.ProduceService.Content;
 import io.keptlog.service.ProduceService.Partitioning;
 import io.keptlog.service.ProduceService.Pending;
 import io.keptlog.service.ProduceService.Receipt;
@@ -63,7 +66,7 @@ class ProduceHandler {
     void serve(Topic at, Runnable check, HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotSupportedException {
         MediaType type = contentType(request);
-        Misplaced.PRODUCE.refuseParameters(request);
+
         boolean waits = request.getQueryString() == null || waits(request.getParameter("ack"));
         Durability wanted = durability(request.getHeader(DURABILITY_WANTED));
         if (!waits && wanted != null) {
@@ -77,6 +80,7 @@ class ProduceHandler {
         if (NDJSON.isCompatibleWith(type)) {
             Partitioning partitioning = partitioning(request);
             requireFixed(producer, expectedOffset, partitioning, PARTITION);
+            extras(Form.LINES, at, partitioning, waits, wanted).check(request, response, null);
             Route route = produce.route(at.stream(), at.topic(), partitioning, wanted);
             serveLines(new StoredLines(route, waits, producer, expectedOffset), check, request, response);
             return;
@@ -84,11 +88,12 @@ class ProduceHandler {
         boolean json = MediaType.APPLICATION_JSON.isCompatibleWith(type);
         try (ProduceBody body = read(json, request)) {
             check.run();
+            extras(json ? Form.JSON : Form.BYTES, at, body.partitioning(), waits, wanted)
+                    .check(request, response, body.extras());
             requireFixed(producer, expectedOffset, body.partitioning(), json ? "partitioning" : PARTITION);
             MessageBatch batch = expectedAt(expectedOffset, stamped(body.batch(), producer, 0));
             if (!waits) {
-                produce.dispatch(at.stream(), at.topic(), body.partitioning(), batch);
-                replyAccepted(response);
+                replyAccepted(response, produce.dispatch(at.stream(), at.topic(), body.partitioning(), batch));
             } else {
                 Receipt receipt = produce.produce(at.stream(), at.topic(), body.partitioning(), batch, wanted);
                 Durability level =
@@ -99,6 +104,12 @@ class ProduceHandler {
     }
 
     // --- what the request says ---
+
+    private ProduceExtras extras(
+            Form form, Topic at, Partitioning partitioning, boolean waits, @Nullable Durability wanted) {
+        return new ProduceExtras(
+                form, partitioning, waits, wanted, () -> produce.destination(at.stream(), at.topic(), partitioning));
+    }
 
     private static MediaType contentType(HttpServletRequest request) throws HttpMediaTypeNotSupportedException {
         String text = request.getContentType();
@@ -242,7 +253,7 @@ class ProduceHandler {
             throw e;
         }
         if (!stored.waits) {
-            replyAccepted(response);
+            replyAccepted(response, stored.last == null ? Content.SAME : stored.last.content());
         } else {
             replyStored(response, stored.await(lines), stored.route.level(), lines);
         }
@@ -302,7 +313,22 @@ class ProduceHandler {
 
     // --- replies ---
 
-    private static void replyAccepted(HttpServletResponse response) {
+    private static void warn(HttpServletResponse response, Content content) {
+        if (content == Content.DIFFERS) {
+            Warnings.add(
+                    response,
+                    "content_differs",
+                    "Other messages are stored under sequence numbers of this request. They stay, and these were not stored.");
+        } else if (content == Content.NOT_COMPARED) {
+            Warnings.add(
+                    response,
+                    "content_not_compared",
+                    "Sequence numbers of this request were used before, and their messages could not be read to compare them.");
+        }
+    }
+
+    private static void replyAccepted(HttpServletResponse response, Content content) {
+        warn(response, content);
         response.setStatus(HttpServletResponse.SC_ACCEPTED);
         response.setHeader(DURABILITY_REACHED, "none");
         response.setContentLength(0);
@@ -316,6 +342,7 @@ class ProduceHandler {
             HttpServletResponse response, Receipt receipt, Durability level, @Nullable Long storedLines)
             throws IOException {
         byte[] json = confirmations(receipt, storedLines);
+        warn(response, receipt.content());
         response.setStatus(receipt.duplicate() ? HttpServletResponse.SC_OK : HttpServletResponse.SC_CREATED);
         response.setHeader(DURABILITY_REACHED, level.wireName());
         response.setContentType(MediaType.APPLICATION_JSON_VALUE);
@@ -341,6 +368,9 @@ class ProduceHandler {
         if (evidence.ledgerId() != null && evidence.entryId() != null) {
             json.append(",\"ledger_id\":").append(evidence.ledgerId().longValue());
             json.append(",\"entry_id\":").append(evidence.entryId().longValue());
+        }
+        if (receipt.content() == Content.DIFFERS) {
+            json.append(",\"content_differs\":true");
         }
         json.append("}]");
         if (storedLines != null) {

@@ -19,6 +19,7 @@ import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.http.ResourceAccess.Topic;
+import io.keptlog.http.extras.Warnings;
 import io.keptlog.service.ClusterService;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.Parameter;
@@ -195,7 +196,7 @@ class ReplicationController {
                 required(policies.bookkeeperEnsemble(), "bookkeeperEnsemble"),
                 required(policies.bookkeeperWriteQuorum(), "bookkeeperWriteQuorum"),
                 required(policies.bookkeeperAckQuorum(), "bookkeeperAckQuorum"));
-        cluster.warnings(stream).forEach(w -> response.addHeader(StreamController.WARNING, w.code()));
+        cluster.warnings(stream).forEach(w -> response.addHeader(Warnings.HEADER, w.code()));
     }
 
     @Operation(

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http;
 
-import com.fasterxml.jackson.annotation.JsonAnySetter;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ErrorCode;
@@ -20,7 +19,6 @@ import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.EnumSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
@@ -61,7 +59,7 @@ class SnapshotController {
     @PostMapping("/snapshot")
     void takeSnapshot(@Valid @RequestBody SnapshotRequest request, HttpServletResponse response) throws IOException {
         access.readServers();
-        WireValues.refuseUnknown(request.others());
+
         if (request.contents().isEmpty()) {
             throw new KeptlogException(
                     ErrorCode.INVALID_COMMAND, "'snapshot_types' must not be empty.", "snapshot_types");
@@ -90,8 +88,7 @@ class SnapshotController {
                             example = "Deflated")
                     @Nullable
                     Method compression,
-            @Schema(description = "Default All.", example = "[\"All\"]") @Nullable List<Type> snapshotTypes,
-            @Schema(hidden = true) @JsonAnySetter @Nullable Map<String, Object> others) {
+            @Schema(description = "Default All.", example = "[\"All\"]") @Nullable List<Type> snapshotTypes) {
         /** The compression methods that Iggy's clients can ask for. */
         public enum Method {
             @JsonProperty("Stored")

@@ -14,12 +14,18 @@ import io.keptlog.http.TopicController.OptionReply;
 import io.keptlog.http.TopicController.TopicReply;
 import io.keptlog.http.WireValues.OptionText;
 import io.keptlog.http.WireValues.U64;
+import io.keptlog.http.extras.ChecksExtras;
+import io.keptlog.http.extras.FlatUpdate;
+import io.keptlog.http.extras.RouteExtras;
+import io.keptlog.http.extras.SentByIggy;
+import io.keptlog.http.extras.Warnings;
 import io.keptlog.service.CatalogService;
 import io.keptlog.service.CatalogService.StreamView;
 import io.keptlog.service.ClusterService;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.media.Schema;
 import io.swagger.v3.oas.annotations.tags.Tag;
+import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import jakarta.validation.Valid;
 import jakarta.validation.constraints.NotNull;
@@ -42,9 +48,6 @@ import org.springframework.web.bind.annotation.RestController;
 @RestController
 @RequestMapping("/streams")
 class StreamController {
-    /** Response header: one for each drawback of the stream's quorum policy. */
-    static final String WARNING = "Keptlog-Warning";
-
     private final CatalogService catalog;
     private final ClusterService cluster;
     private final AccessControl access;
@@ -69,9 +72,11 @@ class StreamController {
             description = "Needs manage_streams. The stream is on stable storage when the reply arrives. Its id is"
                     + " never reused.")
     @PostMapping
-    StreamDetailsReply createStream(@Valid @RequestBody StreamRequest request, HttpServletResponse response) {
+    @ChecksExtras
+    StreamDetailsReply createStream(
+            @Valid @RequestBody StreamRequest request, HttpServletRequest http, HttpServletResponse response) {
         access.createStream();
-        Misplaced.NEW_STREAM.andOptions(CatalogService.STREAM_OPTION_KEYS).refuseMembers(request.others());
+        RouteExtras.check(http, response, () -> CatalogExtras.ofStream(catalog, OptionText.texts(request.options())));
         StreamView created = catalog.createStream(request.name(), OptionText.texts(request.options()));
         warn(new Identifier.Numeric(created.entry().id()), response);
         return details(created);
@@ -136,7 +141,7 @@ class StreamController {
     }
 
     private void warn(Identifier stream, HttpServletResponse response) {
-        cluster.warnings(stream).forEach(w -> response.addHeader(WARNING, w.code()));
+        cluster.warnings(stream).forEach(w -> response.addHeader(Warnings.HEADER, w.code()));
     }
 
     public record StreamReply(
@@ -175,12 +180,13 @@ class StreamController {
     public record StreamRequest(
             @NotNull @Schema(description = "1 to 255 bytes of UTF-8, without control characters.", example = "orders")
                     String name,
-            @Schema(example = "{}") @Nullable Map<String, @NotNull OptionText> options,
-            @Schema(hidden = true) @JsonAnySetter @Nullable Map<String, @Nullable Object> others) {}
+            @Schema(example = "{}") @Nullable Map<String, @NotNull OptionText> options) {}
 
     @Schema(
             description = "Changes, each a member of its own: the name, and in a cluster the options of GET"
                     + " /options/stream. Null or absent members stay unchanged.")
+    @FlatUpdate
+    @SentByIggy("stream_id")
     public record UpdateStream(
             @Schema(example = "orders") @Nullable String name,
             @Schema(description = "The same options once more, for older clients.", example = "{}") @Nullable

@@ -9,6 +9,7 @@ import io.keptlog.service.TokenService;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.media.Schema;
 import io.swagger.v3.oas.annotations.tags.Tag;
+import jakarta.servlet.http.HttpServletResponse;
 import jakarta.validation.Valid;
 import jakarta.validation.constraints.NotNull;
 import java.util.List;
@@ -47,8 +48,9 @@ class TokenController {
             description = "The token is shown only in this reply. Send it as a bearer token, or use it to log in. A"
                     + " token that is created with another personal access token expires no later than that one.")
     @PostMapping
-    RawToken createPersonalAccessToken(@Valid @RequestBody CreateTokenRequest request) {
+    RawToken createPersonalAccessToken(@Valid @RequestBody CreateTokenRequest request, HttpServletResponse response) {
         long expiryMicros = request.expiry() == null ? 0 : request.expiry().bits();
+        UnitWarnings.expiry(response, "expiry", expiryMicros);
         Caller caller = access.caller();
         return new RawToken(tokens.create(caller.userId(), request.name(), expiryMicros, caller.personalToken())
                 .text());

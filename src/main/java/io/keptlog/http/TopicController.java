@@ -12,15 +12,20 @@ import io.keptlog.http.PartitionController.PartitionReply;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues.OptionText;
 import io.keptlog.http.WireValues.U64;
+import io.keptlog.http.extras.ChecksExtras;
+import io.keptlog.http.extras.FlatUpdate;
+import io.keptlog.http.extras.RouteExtras;
+import io.keptlog.http.extras.SentByIggy;
+import io.keptlog.http.extras.Warnings;
 import io.keptlog.service.CatalogService;
 import io.keptlog.service.CatalogService.TopicView;
-import io.keptlog.service.TopicOption.OptionSpec;
 import io.keptlog.service.TopicOption.OptionValue;
 import io.keptlog.service.TopicOption.TopicSettings;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.media.Schema;
 import io.swagger.v3.oas.annotations.tags.Tag;
 import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
 import jakarta.validation.Valid;
 import jakarta.validation.constraints.NotNull;
 import java.util.HashMap;
@@ -29,7 +34,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpStatus;
 import org.springframework.web.bind.annotation.DeleteMapping;
@@ -41,6 +45,7 @@ import org.springframework.web.bind.annotation.RequestBody;
 import org.springframework.web.bind.annotation.RequestMapping;
 import org.springframework.web.bind.annotation.ResponseStatus;
 import org.springframework.web.bind.annotation.RestController;
+import tools.jackson.databind.JsonNode;
 
 /** Topics of a stream. */
 @Tag(name = "Topics")
@@ -48,6 +53,8 @@ import org.springframework.web.bind.annotation.RestController;
 @RequestMapping("/streams/{stream_id}/topics")
 class TopicController {
     private static final String NOT_COMPRESSED = "none or gzip. It is only remembered: messages are never compressed.";
+
+    private static final String EXPIRY = "message_expiry";
 
     private final CatalogService catalog;
     private final ResourceAccess resources;
@@ -72,16 +79,59 @@ class TopicController {
                     + " cannot be changed later; the reply lists all of them. The topic is on stable storage and"
                     + " ready for use when the reply arrives.")
     @PostMapping
-    TopicDetailsReply createTopic(@PathVariable("stream_id") String stream, @Valid @RequestBody CreateTopic request) {
+    @ChecksExtras
+    TopicDetailsReply createTopic(
+            @PathVariable("stream_id") String stream,
+            @Valid @RequestBody CreateTopic request,
+            HttpServletRequest http,
+            HttpServletResponse response) {
         Identifier id = resources.stream(stream, AccessControl::createTopic);
-        // Older clients always send replication_factor beside the options.
-        Set<String> optionKeys = catalog.options("topic").stream()
-                .map(OptionSpec::key)
-                .filter(key -> !key.equals("replication_factor"))
-                .collect(Collectors.toSet());
-        Misplaced.NEW_TOPIC.andOptions(optionKeys).refuseMembers(request.others());
-        return TopicDetailsReply.of(catalog.createTopic(
-                id, request.name(), Objects.requireNonNullElse(request.partitionsCount(), 1L), request.settings()));
+        TopicSettings settings = request.settings();
+        RouteExtras.check(http, response, () -> CatalogExtras.ofTopic(catalog, settings, () -> catalog.copies(id)));
+        TopicView created = catalog.createTopic(
+                id, request.name(), Objects.requireNonNullElse(request.partitionsCount(), 1L), settings);
+        warn(created, settings, http, response);
+        return TopicDetailsReply.of(created);
+    }
+
+    /** Says where the topic differs from what the request says, or probably means. */
+    private static void warn(
+            TopicView topic, TopicSettings settings, HttpServletRequest http, HttpServletResponse response) {
+        JsonNode body = RouteExtras.body(http);
+        if (differs(body.path("replication_factor"), topic.copies())) {
+            Warnings.add(
+                    response,
+                    "ignored",
+                    "The member 'replication_factor' has no effect: the topic has " + topic.copies()
+                            + (topic.copies() == 1 ? " copy" : " copies")
+                            + " of each message. In a cluster, the stream's option write_quorum sets the number.");
+        }
+        if (differs(body.path("partitions_count"), topic.partitions().size())) {
+            Warnings.add(
+                    response,
+                    "ignored",
+                    "The member 'partitions_count' has no effect here: the topic keeps "
+                            + topic.partitions().size()
+                            + ". Add or remove partitions at the topic's path /partitions.");
+        }
+        settings.members().forEach((key, value) -> {
+            String option = settings.options().get(key);
+            if (option != null
+                    && !value.equals("0")
+                    && !value.equals(option)
+                    && topic.options().stream()
+                            .noneMatch(o -> o.key().equals(key) && o.value().equals(value))) {
+                Warnings.add(
+                        response, "ignored", "The member '" + key + "' has no effect, because 'options' sets it too.");
+            }
+        });
+        if (settings.members().containsKey(EXPIRY) || settings.options().containsKey(EXPIRY)) {
+            UnitWarnings.expiry(response, EXPIRY, topic.entry().options().messageExpiryMicros());
+        }
+    }
+
+    private static boolean differs(JsonNode sent, int effective) {
+        return !sent.isMissingNode() && !sent.isNull() && sent.asInt(-1) != effective;
     }
 
     @Operation(summary = "Get a topic by id or name", description = "Needs read_topic.")
@@ -98,9 +148,10 @@ class TopicController {
                             + " option that can only be set on creation is refused, and nothing changes.")
     @PutMapping("/{topic_id}")
     @ResponseStatus(HttpStatus.NO_CONTENT)
-    void updateTopic(HttpServletRequest http, @Valid @RequestBody UpdateTopic request) {
+    void updateTopic(HttpServletRequest http, @Valid @RequestBody UpdateTopic request, HttpServletResponse response) {
         Topic at = resources.topic(http, AccessControl::manageTopic);
-        catalog.updateTopic(at.stream(), at.topic(), request.name(), request.settings());
+        TopicSettings settings = request.settings();
+        warn(catalog.updateTopic(at.stream(), at.topic(), request.name(), settings), settings, http, response);
     }
 
     @Operation(
@@ -124,9 +175,8 @@ class TopicController {
         catalog.purgeTopic(at.stream(), at.topic());
     }
 
-    @Schema(
-            description =
-                    "A new topic. Unknown options are refused, and so are options outside of 'options' that are not listed here. Other unknown members are ignored.")
+    @Schema(description = "A new topic. Unknown options are refused.")
+    @SentByIggy("replication_factor")
     public record CreateTopic(
             @NotNull @Schema(description = "1 to 255 bytes of UTF-8, without control characters.", example = "events")
                     String name,
@@ -147,8 +197,7 @@ class TopicController {
                                             + " above.",
                             example = "{\"durability\": \"persisted\", \"segment_size\": \"128 MiB\"}")
                     @Nullable
-                    Map<String, @NotNull OptionText> options,
-            @Schema(hidden = true) @JsonAnySetter @Nullable Map<String, @Nullable Object> others) {
+                    Map<String, @NotNull OptionText> options) {
         public TopicSettings settings() {
             Map<String, String> members = new HashMap<>();
             if (compressionAlgorithm != null) {
@@ -171,6 +220,8 @@ class TopicController {
     }
 
     @Schema(description = "Changes, each a member of its own. Null or absent members stay unchanged.")
+    @FlatUpdate
+    @SentByIggy({"stream_id", "topic_id", "partitions_count", "replication_factor"})
     public record UpdateTopic(
             @Schema(example = "events") @Nullable String name,
             @Schema(description = NOT_COMPRESSED, example = "none") @Nullable String compressionAlgorithm,
@@ -184,14 +235,10 @@ class TopicController {
             @Schema(description = "Keys of options that return to their default.", example = "[]") @Nullable
                     Set<@NotNull String> reset,
             @Schema(hidden = true) @JsonAnySetter @Nullable Map<String, @Nullable OptionText> others) {
-        /** Members that older clients send, and that have no effect. */
-        private static final Set<String> IGNORED =
-                Set.of("stream_id", "topic_id", "partitions_count", "replication_factor");
-
         /** @throws KeptlogException INVALID_COMMAND: there is nothing to change */
         public TopicSettings settings() {
             Map<String, String> members = OptionText.texts(others);
-            members.keySet().removeAll(IGNORED);
+            List.of(UpdateTopic.class.getAnnotation(SentByIggy.class).value()).forEach(members::remove);
             if (compressionAlgorithm != null) {
                 members.put("compression_algorithm", compressionAlgorithm);
             }

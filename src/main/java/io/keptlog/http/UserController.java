@@ -13,6 +13,9 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.Permissions;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.http.WireValues.OptionText;
+import io.keptlog.http.extras.FlatUpdate;
+import io.keptlog.http.extras.RouteExtras;
+import io.keptlog.http.extras.SentByIggy;
 import io.keptlog.service.UserService;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.media.Schema;
@@ -34,6 +37,7 @@ import org.springframework.web.bind.annotation.RequestBody;
 import org.springframework.web.bind.annotation.RequestMapping;
 import org.springframework.web.bind.annotation.ResponseStatus;
 import org.springframework.web.bind.annotation.RestController;
+import tools.jackson.databind.JsonNode;
 
 /** Users, their status, passwords and permissions. */
 @Tag(name = "Users")
@@ -155,10 +159,19 @@ class UserController {
                     + " cannot be changed.")
     @PutMapping("/{user_id}/permissions")
     @ResponseStatus(HttpStatus.NO_CONTENT)
-    void changePermissions(@PathVariable(FIELD) String text, @Valid @RequestBody ChangePermissionsRequest request) {
+    void changePermissions(
+            @PathVariable(FIELD) String text,
+            @Valid @RequestBody ChangePermissionsRequest request,
+            HttpServletRequest http) {
         access.manageUsers();
-        // Otherwise a misspelled member would withdraw all permissions.
-        WireValues.refuseUnknown(request.others());
+        JsonNode body = RouteExtras.body(http);
+        if (!body.has("permissions") && body.size() > (body.has(FIELD) ? 1 : 0)) {
+            // Whatever the other members mean, they do not ask to withdraw all permissions.
+            throw new KeptlogException(
+                    ErrorCode.INVALID_COMMAND,
+                    "The member 'permissions' is missing. To withdraw all permissions, set it to null.",
+                    "permissions");
+        }
         int id = require(text).id();
         Permissions permissions = request.permissions();
         users.provided(access.changing(id).andThen(access.granting(permissions)))
@@ -256,11 +269,11 @@ class UserController {
 
     /** null withdraws all permissions. */
     @Schema(example = "{" + PERMISSIONS_EXAMPLE)
-    public record ChangePermissionsRequest(
-            @Nullable Permissions permissions,
-            @Schema(hidden = true) @JsonAnySetter @Nullable Map<String, Object> others) {}
+    public record ChangePermissionsRequest(@Nullable Permissions permissions) {}
 
     /** Null or absent members stay unchanged. */
+    @FlatUpdate
+    @SentByIggy(FIELD)
     public record UpdateUserRequest(
             @Nullable @Schema(description = "3 to 50 bytes.", example = "orders-writer") String username,
             @Nullable UserStatus status,

@@ -5,7 +5,6 @@ import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonValue;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.swagger.v3.oas.annotations.media.Schema;
 import java.math.BigInteger;
 import java.util.LinkedHashMap;
@@ -97,23 +96,6 @@ final class WireValues {
         }
         String number = String.format(Locale.ROOT, "%.2f", shown);
         return number.replaceFirst("\\.?0+$", "") + " " + SIZE_UNITS[unit];
-    }
-
-    /**
-     * Refuses members that a body does not have. Most bodies ignore them, as Iggy's do; this is for those that would do much if a name is
-     * misspelled.
-     *
-     * @throws KeptlogException INVALID_COMMAND
-     */
-    static void refuseUnknown(@Nullable Map<String, ?> others) {
-        if (others != null && !others.isEmpty()) {
-            String name = others.keySet().iterator().next();
-            String shown = name.substring(
-                    0,
-                    name.offsetByCodePoints(
-                            0, Math.min(name.codePointCount(0, name.length()), Limits.NAME_SHOWN_CHARS)));
-            throw new KeptlogException(ErrorCode.INVALID_COMMAND, "Unknown member: " + shown, shown);
-        }
     }
 
     /** The value of an option in a request. Iggy's clients send numbers above 2^53 as strings. */

@@ -169,17 +169,18 @@ public final class CatalogService {
      * @param name null = unchanged
      * @param settings what they leave out stays as it is
      */
-    public void updateTopic(Identifier stream, Identifier topic, @Nullable String name, TopicSettings settings) {
+    public TopicView updateTopic(Identifier stream, Identifier topic, @Nullable String name, TopicSettings settings) {
         if (name != null) {
             CatalogLookup.requireName(name, ErrorCode.INVALID_TOPIC_NAME);
         }
-        catalog.change(state -> {
+        CatalogChange.TopicUpdated updated = catalog.change(state -> {
             TopicEntry current = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
             TopicOptions options = TopicOption.forUpdate(current.options(), settings);
             String newName = name == null ? current.name() : name;
             requireFree(CatalogLookup.stream(state, stream, Missing.SPECIFIC), newName, current.id());
             return new CatalogChange.TopicUpdated(current.streamId(), current.id(), newName, options);
         });
+        return topic(new Identifier.Numeric(updated.streamId()), new Identifier.Numeric(updated.topicId()));
     }
 
     private static void requireFree(StreamEntry stream, String name, int ownId) {
@@ -323,6 +324,34 @@ public final class CatalogService {
             default -> throw new KeptlogException(
                     ErrorCode.INVALID_COMMAND, "'scope' must be topic, stream or user.", "scope");
         };
+    }
+
+    /** How many copies of each message a stream with these options keeps. */
+    public int copies(Map<String, String> options) {
+        return streamOptions.copies(streamOptions.patched(Map.of(), options));
+    }
+
+    public int copies(Identifier stream) {
+        return streamOptions.copies(
+                CatalogLookup.stream(catalog.state(), stream, Missing.SPECIFIC).options());
+    }
+
+    /** Whether a topic that is created with these settings has this value of the option, in whatever way the value is written. */
+    public static boolean takesEffect(TopicSettings settings, String key, String value) {
+        List<String> effective = values(settings);
+        var options = new TreeMap<>(settings.options());
+        options.put(key, value);
+        try {
+            return values(new TopicSettings(settings.members(), options)).equals(effective);
+        } catch (KeptlogException invalid) {
+            return false;
+        }
+    }
+
+    private static List<String> values(TopicSettings settings) {
+        return OptionValue.of(TopicOption.forCreation(settings, 0), 1).stream()
+                .map(OptionValue::value)
+                .toList();
     }
 
     // Entries with the present size of their logs. Their lists, and the replies made of them, create each element when

@@ -125,7 +125,7 @@ record IdempotentAppend(PartitionLog log, Route route, DurabilityStrategy visibl
         if (content == Content.DIFFERS && route.byKey()) {
             throw new KeptlogException(
                     ErrorCode.SEQUENCE_REUSED,
-                    "Other payloads are already stored from sequence "
+                    "Other messages are already stored from sequence "
                             + Long.toUnsignedString(
                                     Objects.requireNonNull(batch.producer()).sequence())
                             + " on. A producer counts for each partition, not for each key. Nothing was stored.",

@@ -5,8 +5,10 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
+import io.keptlog.domain.PartitionContext;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.service.PollService.PollRequest;
+import io.keptlog.service.PollService.PollStart;
 import io.keptlog.service.PollService.Polled;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.TailWatch;
@@ -16,6 +18,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -93,9 +96,11 @@ public final class LiveReaders {
      * A long poll: waits until there is something to read, the time is over, or the server stops; then it answers like any other poll.
      *
      * @param around runs each wait. Afterwards, before anything is read, it throws if the caller may no longer poll here
+     * @param gone whether the reader has hung up; then no offset is stored for it
      * @throws KeptlogException what a poll throws, and why a reader is refused
      */
-    public Polled poll(PollRequest request, Duration wait, int userId, Consumer<Runnable> around) {
+    public Polled poll(
+            PollRequest request, Duration wait, int userId, Consumer<Runnable> around, BooleanSupplier gone) {
         Polled first = polls.poll(wait.isZero() ? request.withoutMinimum() : request);
         if (wait.isZero() || request.isSatisfiedBy(first.slice(), first.gap())) {
             return first;
@@ -105,10 +110,12 @@ public final class LiveReaders {
         try (LiveReader reader = begin(userId)) {
             while (true) {
                 // Look the log up each time: a purge starts a new incarnation of the partition.
-                reader.watch(polls.place(request).log(), request);
+                PollService.Place place = polls.place(request);
+                PollRequest again = continued(gone.getAsBoolean() ? request.withoutCommit() : request, first, place);
+                reader.watch(place.log(), request);
                 reader.arm();
                 boolean last = deadline.passed() || stopping;
-                Polled polled = polls.poll(last ? request.withoutMinimum() : request);
+                Polled polled = polls.poll(last ? again.withoutMinimum() : again);
                 if (last || request.isSatisfiedBy(polled.slice(), polled.gap())) {
                     return polled;
                 }
@@ -118,6 +125,18 @@ public final class LiveReaders {
         }
     }
 
+    /** The newest messages are those at the time of the request. Looking for them again after a burst would skip its beginning. */
+    private static PollRequest continued(PollRequest request, Polled first, PollService.Place place) {
+        if (request.start().kind() != PollStart.Kind.LAST) {
+            return request;
+        }
+        long start = first.context().equals(PartitionContext.of(place.partition()))
+                ? first.slice().startOffset()
+                : 0;
+        return request.from(start, request.count(), request.maxBytes(), PollRequest.NO_EPOCH)
+                .waitingFor(request.minCount(), request.maxBytes());
+    }
+
     private static boolean hasNews(Polled polled) {
         return polled.slice().count() > 0 || polled.gap() != null;
     }
@@ -125,10 +144,9 @@ public final class LiveReaders {
     /**
      * Opens an event stream's cursor at the request's start. It stays with the partition's current incarnation.
      *
-     * @param resumed whether the reader has seen the message before the start, which therefore must have existed
      * @throws KeptlogException what a poll throws before it reads, and why a reader is refused
      */
-    public LiveCursor open(PollRequest request, boolean resumed, int userId) {
+    public LiveCursor open(PollRequest request, int userId) {
         LiveReader reader = begin(userId);
         boolean opened = false;
         try {
@@ -136,9 +154,7 @@ public final class LiveReaders {
             polls.requireOwnOffset(request, place);
             long start = polls.startOffset(request, place);
             Gap lost = polls.takenBack(request, place, start);
-            if (lost == null && resumed) {
-                lost = beyondTheEnd(start, place.log());
-            }
+
             var cursor = new LiveCursor(reader, request, place, lost == null ? start : lost.fromOffset(), lost);
             opened = true;
             return cursor;
@@ -147,15 +163,6 @@ public final class LiveReaders {
                 reader.close();
             }
         }
-    }
-
-    /**
-     * What is missing when a reader resumes beyond the end: recovery removed messages that it has seen, or they belonged to an earlier
-     * incarnation. Their offsets will be given to other messages.
-     */
-    private static @Nullable Gap beyondTheEnd(long start, PartitionLog log) {
-        long end = log.status().endOffset();
-        return start > end ? new Gap(end, start, Gap.Reason.RECOVERY) : null;
     }
 
     /**
@@ -224,6 +231,8 @@ public final class LiveReaders {
         private PollService.Place place;
         private long nextOffset;
         private @Nullable Gap lost;
+        /** Until a message is as late as the start's timestamp, that message's offset is not known. */
+        private boolean awaitsTime;
 
         private LiveCursor(
                 LiveReader reader, PollRequest request, PollService.Place place, long nextOffset, @Nullable Gap lost) {
@@ -232,6 +241,7 @@ public final class LiveReaders {
             this.place = place;
             this.nextOffset = nextOffset;
             this.lost = lost;
+            this.awaitsTime = request.start().kind() == PollStart.Kind.TIMESTAMP;
         }
 
         /**
@@ -249,6 +259,7 @@ public final class LiveReaders {
                 polled = poll();
             }
             Gap gap = polled.gap();
+            awaitsTime &= !hasNews(polled);
             // Continue behind a gap even if no message is left there.
             nextOffset = Math.max(
                     gap == null ? nextOffset : gap.toOffset(), polled.slice().nextOffset());
@@ -257,8 +268,7 @@ public final class LiveReaders {
                 Gap all = gap == null
                         ? lost
                         : new Gap(lost.fromOffset(), Math.max(lost.toOffset(), gap.toOffset()), lost.reason());
-                polled =
-                        new Polled(polled.partitionId(), polled.context(), polled.slice(), polled.currentOffset(), all);
+                polled = polled.with(polled.slice(), all);
                 lost = null;
             }
             return polled;
@@ -277,8 +287,13 @@ public final class LiveReaders {
 
         private Polled poll() {
             return polls.poll(
-                    request.from(nextOffset, Limits.LIVE_BATCH_MESSAGES, Limits.LIVE_BATCH_BYTES, PollRequest.NO_EPOCH),
+                    request.from(position(), Limits.LIVE_BATCH_MESSAGES, Limits.LIVE_BATCH_BYTES, PollRequest.NO_EPOCH),
                     place);
+        }
+
+        /** Where the next read starts: an offset, or still the timestamp. */
+        public PollStart position() {
+            return awaitsTime ? request.start() : new PollStart(PollStart.Kind.OFFSET, nextOffset);
         }
 
         public long nextOffset() {

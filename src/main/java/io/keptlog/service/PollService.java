@@ -88,12 +88,16 @@ public final class PollService {
 
         /** The same reader, continuing at this offset. */
         public PollRequest from(long offset, int nextCount, long nextMaxBytes, long nextEpoch) {
+            return from(new PollStart(PollStart.Kind.OFFSET, offset), nextCount, nextMaxBytes, nextEpoch);
+        }
+
+        PollRequest from(PollStart nextStart, int nextCount, long nextMaxBytes, long nextEpoch) {
             return new PollRequest(
                     stream,
                     topic,
                     partitionId,
                     consumer,
-                    new PollStart(PollStart.Kind.OFFSET, offset),
+                    nextStart,
                     nextCount,
                     nextMaxBytes,
                     autoCommit,
@@ -120,6 +124,22 @@ public final class PollService {
                     context);
         }
 
+        PollRequest withoutCommit() {
+            return new PollRequest(
+                    stream,
+                    topic,
+                    partitionId,
+                    consumer,
+                    start,
+                    count,
+                    maxBytes,
+                    false,
+                    visibility,
+                    epoch,
+                    minCount,
+                    context);
+        }
+
         /** The same, for a reader that takes what there is. */
         PollRequest withoutMinimum() {
             return minCount == 1 ? this : waitingFor(1, maxBytes);
@@ -141,7 +161,9 @@ public final class PollService {
 
         /** Whether the reader expects a certain offset, so that it must be told when that is missing. */
         private boolean expectsOffset() {
-            return start.kind() == PollStart.Kind.OFFSET || start.kind() == PollStart.Kind.NEXT;
+            return start.kind() == PollStart.Kind.OFFSET
+                    || start.kind() == PollStart.Kind.RESUME
+                    || start.kind() == PollStart.Kind.NEXT;
         }
     }
 
@@ -154,6 +176,11 @@ public final class PollService {
      */
     public record Polled(int partitionId, PartitionContext context, Slice slice, long currentOffset, @Nullable Gap gap)
             implements AutoCloseable {
+        /** Another result from the same read. */
+        public Polled with(Slice otherSlice, @Nullable Gap otherGap) {
+            return new Polled(partitionId, context, otherSlice, currentOffset, otherGap);
+        }
+
         @Override
         public void close() {
             slice.close();
@@ -170,6 +197,12 @@ public final class PollService {
             // The log may have been purged since it was looked up: try its successor.
             return poll(request, place(request));
         }
+    }
+
+    public int partitionsCount(PollRequest request) {
+        return CatalogLookup.topic(catalog.state(), request.stream(), request.topic(), Missing.PLAIN)
+                .partitions()
+                .size();
     }
 
     /** The partition that a poll names, at this moment. */
@@ -194,6 +227,10 @@ public final class PollService {
         Slice slice = count == 0
                 ? nothing(from, request.visibility(), place.log())
                 : place.log().read(from, count, request.maxBytes(), request.visibility());
+        if (isBeforeItsTime(request.start(), slice)) {
+            slice.close();
+            slice = nothing(from, request.visibility(), place.log());
+        }
         Gap gap = takenBack != null ? takenBack : missed(request, slice);
         if (request.autoCommit() && slice.count() > 0 && request.isSatisfiedBy(slice, gap)) {
             try {
@@ -210,6 +247,13 @@ public final class PollService {
                 slice,
                 Math.max(0, slice.endOffset() - 1),
                 gap);
+    }
+
+    /** When no message was as late as the timestamp, the read begins at the end, where earlier messages may have arrived since. */
+    private static boolean isBeforeItsTime(PollStart start, Slice slice) {
+        return start.kind() == PollStart.Kind.TIMESTAMP
+                && slice.count() > 0
+                && Long.compareUnsigned(slice.runs().getFirst().appendTimeMicros(), start.value()) < 0;
     }
 
     /** Messages lost to damage are always reported. Deleted ones are reported only if the reader expected a certain offset. */
@@ -235,12 +279,14 @@ public final class PollService {
         PollStart start = request.start();
         return switch (start.kind()) {
                 // No partition ever has 2^63 messages: an offset above that is beyond every end.
-            case OFFSET -> start.value() < 0 ? Long.MAX_VALUE : start.value();
+            case OFFSET, RESUME -> start.value() < 0 ? Long.MAX_VALUE : start.value();
             case TIMESTAMP -> log.offsetAt(start.value(), request.visibility());
             case FIRST -> log.status().firstOffset();
             case LAST -> {
                 LogStatus status = log.status();
-                yield Math.max(status.firstOffset(), visibleEnd(status, request.visibility()) - request.count());
+                yield Math.max(
+                        status.firstOffset(),
+                        visibleEnd(status, request.visibility()) - Math.max(request.count(), start.value()));
             }
             case NEXT -> {
                 OptionalLong stored = offsets.get(place.partition(), request.consumer());
@@ -261,9 +307,19 @@ public final class PollService {
                 return new Gap(from, seen.getAsLong() + 1, Gap.Reason.RECOVERY);
             }
         }
-        return request.epoch() == PollRequest.NO_EPOCH || !request.expectsOffset()
+        Gap cut = request.epoch() == PollRequest.NO_EPOCH || !request.expectsOffset()
                 ? null
                 : place.log().cutSince(request.epoch(), from);
+        return cut == null && request.start().kind() == PollStart.Kind.RESUME ? beyondTheEnd(from, place.log()) : cut;
+    }
+
+    /**
+     * What is missing when a reader resumes beyond the end: recovery removed messages that it has seen, or they belonged to an earlier
+     * incarnation. Their offsets will be given to other messages.
+     */
+    private static @Nullable Gap beyondTheEnd(long start, PartitionLog log) {
+        long end = log.status().endOffset();
+        return start > end ? new Gap(end, start, Gap.Reason.RECOVERY) : null;
     }
 
     /** Refuses a reader that would store its offset over that of another name, before it has read anything. */
@@ -296,7 +352,8 @@ public final class PollService {
     /**
      * Where a poll starts.
      *
-     * @param value offset for OFFSET, microseconds since the epoch for TIMESTAMP, otherwise unused; an unsigned 64-bit number
+     * @param value offset for OFFSET and RESUME, microseconds since the epoch for TIMESTAMP, for LAST the number of messages if it is more than
+     *     one reply may have, otherwise unused; an unsigned 64-bit number
      */
     public record PollStart(Kind kind, long value) {
         /** Iggy's polling strategies. */
@@ -306,7 +363,9 @@ public final class PollService {
             FIRST,
             LAST,
             /** After the consumer's stored offset. */
-            NEXT
+            NEXT,
+            /** At an offset, for a reader that has seen the message before it, which therefore must have existed. */
+            RESUME
         }
     }
 }

@@ -11,9 +11,10 @@ import io.keptlog.domain.message.Slice.RecordRun;
 import io.keptlog.service.ProduceService.Content;
 import io.keptlog.storage.PartitionLog;
 import java.lang.foreign.MemorySegment;
+import java.util.Arrays;
 
 /**
- * Compares the payloads that an idempotent producer sends again with those that are stored. It reads them from the log, so it needs no state,
+ * Compares the payloads and keys that an idempotent producer sends again with those that are stored. It reads them from the log, so it needs no state,
  * and works after a restart and on every broker.
  *
  * <p>For sequence numbers before a producer's last few batches, the log knows only a range of offsets, which also has other messages. The
@@ -51,7 +52,7 @@ final class RepeatedMessages {
                 for (RecordRun run : slice.runs()) {
                     var stored = new RecordReader(run);
                     while (stored.next() && stored.offset() < endOffset) {
-                        if (payload(stored).mismatch(payload(sent)) >= 0) {
+                        if (!isSame(stored, sent)) {
                             if (exact) {
                                 return Content.DIFFERS;
                             }
@@ -68,6 +69,16 @@ final class RepeatedMessages {
             }
         }
         return deleted ? Content.NOT_COMPARED : Content.DIFFERS;
+    }
+
+    /** A message may have been stored without its key, by an earlier release. */
+    private static boolean isSame(RecordReader stored, RecordReader sent) {
+        if (payload(stored).mismatch(payload(sent)) >= 0) {
+            return false;
+        }
+        byte[] storedKey = stored.key();
+        byte[] sentKey = sent.key();
+        return storedKey == null || sentKey == null || Arrays.equals(storedKey, sentKey);
     }
 
     private static MemorySegment payload(RecordReader reader) {

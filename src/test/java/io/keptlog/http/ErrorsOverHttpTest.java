@@ -222,6 +222,22 @@ class ErrorsOverHttpTest {
             idempotent(71, 1, 0).expect(201);
             return idempotent(71, 1, 5);
         });
+        way(ErrorCode.SEQUENCE_REUSED, "Keptlog-Producer-Sequence", () -> {
+            String[] keyed = {
+                "Content-Type",
+                Client.BYTES,
+                "Keptlog-Key",
+                "k",
+                "Keptlog-Producer-Id",
+                "73",
+                "Keptlog-Producer-Epoch",
+                "0",
+                "Keptlog-Producer-Sequence",
+                "0"
+            };
+            root.send("POST", messages, "a", keyed).expect(201);
+            return root.send("POST", messages, "b", keyed);
+        });
         way(ErrorCode.PRODUCER_FENCED, "Keptlog-Producer-Epoch", () -> {
             idempotent(72, 2, 0).expect(201);
             return idempotent(72, 1, 1);

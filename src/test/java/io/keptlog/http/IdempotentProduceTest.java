@@ -229,4 +229,43 @@ class IdempotentProduceTest {
         assertThat(stored()).isEqualTo(3200);
         lines(3201, 1).refused(409).has("/expected_sequence", 3200).has("/stored_lines", 0);
     }
+
+    private Reply keyed(int sequence, String key, String lines) {
+        return send("7 0 " + sequence, Client.NDJSON, lines, "Keptlog-Key", key);
+    }
+
+    @Test
+    void otherPayloadsUnderAUsedSequenceAreRefusedWhenAKeyChoseThePartition() {
+        keyed(0, "alice", "a\nb").expect(201);
+        for (String other : List.of("x", "a\nx", "x\nb\nc")) {
+            keyed(0, "bob", other).refused(409, 409, "sequence_reused").has("/partition_id", 0);
+        }
+        send("7 0 1", Client.BYTES, "x", "Keptlog-Key", "bob").refused(409);
+        assertThat(stored()).isEqualTo(2);
+
+        keyed(0, "alice", "a\nb").expect(200);
+        keyed(1, "alice", "b\nc\nd").expect(201).has("/confirmations/0/base_offset", 2);
+        assertThat(stored()).isEqualTo(4);
+        keyed(9, "alice", "a\nb").refused(409, 409, "sequence_gap").has("/partition_id", 0);
+    }
+
+    @Test
+    void anOldSequenceIsComparedAlthoughOthersWroteInBetween() {
+        for (int i = 0; i < 20; i++) {
+            keyed(i, "alice", "m" + i).expect(201);
+            produce("- - -", "other").expect(201);
+        }
+        keyed(3, "alice", "m3\nm4").expect(200);
+        keyed(3, "bob", "x").refused(409, 409, "sequence_reused");
+    }
+
+    @Test
+    void withAnExplicitPartitionTheReplySaysThatTheContentDiffers() {
+        produce("7 0 0", "a", "b").expect(201);
+        assertThat(produce("7 0 0", "a", "b").expect(200).text()).doesNotContain("content_differs");
+        Reply other = produce("7 0 0", "a", "x").expect(200).has("/confirmations/0/content_differs", true);
+        assertThat(other.header("Keptlog-Warning")).startsWith("content_differs");
+        produce("7 0 1", "x", "c").expect(201).has("/confirmations/0/content_differs", true);
+        assertThat(stored()).isEqualTo(3);
+    }
 }

@@ -371,4 +371,44 @@ class LiveReadingTest {
         assertThat(head.header("Content-Type")).startsWith("text/event-stream");
         assertThat(head.text()).isEmpty();
     }
+
+    @ParameterizedTest
+    @CsvSource({
+        "kind=last&count=0, 0, 0",
+        "kind=last&count=0&ids=epoch, 2, 2",
+        "kind=offset&value=3, 1, 3",
+        "kind=last&count=1, 2, 1"
+    })
+    void aStreamThatBreaksBeforeItsFirstMessageResumesAtItsStartAndSoDoesAPoll(String query, int before, long first) {
+        String topic = root.newTopic(1);
+        for (int i = 0; i < before; i++) {
+            root.produce(topic, 0, "before");
+        }
+        String id;
+        try (EventStream stream = open(topic, query)) {
+            assertThat(stream.next().name()).isEqualTo("heartbeat");
+            id = stream.lastId();
+        }
+        root.produce(topic, 0, "a", "b", "c", "d");
+        try (EventStream stream = open(topic, query, after(id))) {
+            assertThat(stream.messages(1).getFirst().offset()).isEqualTo(first);
+        }
+        assertThat(RawSocket.get(port, topic + "/messages?kind=last&count=1", after(id))
+                        .offsets())
+                .containsExactly(first);
+    }
+
+    @Test
+    void aStreamFromALaterTimeHasNoEarlierMessage() {
+        String topic = root.newTopic(1);
+        try (EventStream stream = open(topic, "kind=timestamp&value=4000000000000000")) {
+            assertThat(stream.next().id()).isEqualTo("timestamp:4000000000000000");
+            root.produce(topic, 0, "early");
+            Event event;
+            do {
+                event = stream.next();
+                assertThat(event.name()).isEqualTo("heartbeat");
+            } while (event.json().path("next_offset").asLong() == 0);
+        }
+    }
 }

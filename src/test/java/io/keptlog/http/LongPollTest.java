@@ -174,4 +174,34 @@ class LongPollTest {
         }
         root.get(topic).has("/messages_count", before);
     }
+
+    @Test
+    void aPollForTheNewestMessagesDoesNotSkipTheBeginningOfABurst() {
+        String topic = root.newTopic(1);
+        CompletableFuture<Reply> poll = waiting(root, topic, "kind=last&count=2");
+        root.produce(topic, 0, "a", "b", "c", "d");
+        assertThat(result(poll).offsets()).containsExactly(0L, 1L);
+    }
+
+    @Test
+    void aPollWhoseMessagesReachNobodyStoresNoOffset() {
+        String topic = root.newTopic(1);
+        String poll = topic + "/messages?kind=next&auto_commit=true&consumer_id=5&wait=60s";
+        try (var socket = new RawSocket(port, "127.0.0.1", 0)) {
+            socket.send("GET " + poll + " HTTP/1.1\r\nHost: x\r\n" + RawSocket.ROOT + "\r\n\r\n");
+            await().atMost(SOON).until(() -> readers.count() == 1);
+        }
+        root.produce(topic, 0, "a");
+        await().atMost(SOON).until(() -> readers.count() == 0);
+        RawSocket.send(port, "HEAD", poll, "", RawSocket.ROOT).expect(200);
+        root.offset(topic, 0, "5").expect(404);
+
+        try (var staying = new RawSocket(port)) {
+            staying.send(RawSocket.request("GET", poll.replace("next", "offset&value=1"), "", RawSocket.ROOT));
+            await().atMost(SOON).until(() -> readers.count() == 1);
+            root.produce(topic, 0, "b");
+            assertThat(staying.read().offsets()).containsExactly(1L);
+        }
+        root.offset(topic, 0, "5").has("/stored_offset", 1);
+    }
 }

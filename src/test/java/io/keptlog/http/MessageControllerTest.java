@@ -98,7 +98,7 @@ class MessageControllerTest {
     @CsvSource({"durability, Keptlog-Durability", "partition_id, Keptlog-Partition", "key, Keptlog-Key"})
     void aSettingInTheQueryOfAProduceIsRefusedWithItsHeader(String parameter, String header) {
         String topic = root.newTopic(1);
-        Reply refused = root.send("POST", topic + "/messages?" + parameter + "=0", "a", "Content-Type", Client.BYTES)
+        Reply refused = root.send("POST", topic + "/messages?" + parameter + "=1", "a", "Content-Type", Client.BYTES)
                 .refused(400);
         assertThat(refused.text("/reason")).contains(header);
         assertThat(root.readAll(topic, 0)).isEmpty();

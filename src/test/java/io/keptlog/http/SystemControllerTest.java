@@ -236,7 +236,7 @@ class SystemControllerTest {
     @Test
     void oneSnapshotIsMadeAtATime() throws IOException {
         var controller = new AtomicReference<SnapshotController>();
-        var all = new SnapshotController.SnapshotRequest(null, null, null);
+        var all = new SnapshotController.SnapshotRequest(null, null);
         var meanwhile =
                 new SnapshotService.Part(SnapshotService.Content.TEST, "test.txt", text -> assertThat(Refusal.expect(
                                         ErrorCode.SERVER_BUSY,
@@ -260,7 +260,7 @@ class SystemControllerTest {
                 "{'compression': 'Stored', 'snapshot_types': ['Everything']}",
                 "{'compression': 1}",
                 "{'compression': ''}",
-                "{'types': ['All']}"
+                "{'types': ['Test']}"
             })
     void aSnapshotOfNothingOrOfSomethingUnknownIsRefused(String json) {
         root.post("/snapshot", json).refused(400);

@@ -45,6 +45,11 @@ final class Producer {
      */
     JsonNode send(byte[] body, long messages) throws IOException, InterruptedException {
         Map<String, String> all = new HashMap<>(headers);
+        if ("application/json".equals(all.get("Content-Type"))) {
+            // The body has them.
+            all.remove("Keptlog-Key");
+            all.remove("Keptlog-Partition");
+        }
         all.put("Keptlog-Producer-Id", id);
         all.put("Keptlog-Producer-Epoch", "0");
         all.put("Keptlog-Producer-Sequence", Long.toString(sent));

@@ -118,10 +118,12 @@ final class JsonScanner {
 
     private void enter(byte open) {
         if (peek() != open) {
-            throw notJson("'" + (char) open + "' is expected");
+            skipValue(); // if it is not valid JSON, report that instead
+            throw place.refuse(
+                    ErrorCode.INVALID_FORMAT, "The JSON value must be an " + (open == '{' ? "object." : "array."));
         }
         if (++depth > Limits.JSON_DEPTH_MAX) {
-            throw notJson("nested deeper than " + Limits.JSON_DEPTH_MAX + " levels");
+            throw notAccepted(position, "is nested deeper than " + Limits.JSON_DEPTH_MAX + " levels");
         }
         position++;
     }
@@ -240,7 +242,7 @@ final class JsonScanner {
             stop = afterDigits(hasSign ? stop + 2 : stop + 1, "expected a digit");
         }
         if (stop - position > Limits.JSON_NUMBER_MAX_CHARS) {
-            throw notJson("number longer than " + Limits.JSON_NUMBER_MAX_CHARS + " characters");
+            throw notAccepted(position, "has a number longer than " + Limits.JSON_NUMBER_MAX_CHARS + " characters");
         }
         numberIsInteger = stop == integerEnd;
         text = bytes;
@@ -314,6 +316,11 @@ final class JsonScanner {
         if (already) {
             throw place.refuse(ErrorCode.INVALID_COMMAND, "This member appears more than once.");
         }
+    }
+
+    /** For JSON that is valid but beyond what this reader takes. */
+    KeptlogException notAccepted(int at, String what) {
+        return place.refuse(ErrorCode.INVALID_FORMAT, "The JSON at byte " + at + " " + what + ".");
     }
 
     KeptlogException notJson(String reason) {
@@ -421,7 +428,7 @@ final class JsonScanner {
                 }
             }
             if (codePoint >= Character.MIN_SURROGATE && codePoint <= Character.MAX_SURROGATE) {
-                throw scanner.notJson(at, "surrogate without its other half");
+                throw scanner.notAccepted(at, "has a surrogate without its other half, which is no Unicode character");
             }
             putCodePoint(codePoint);
             return p;

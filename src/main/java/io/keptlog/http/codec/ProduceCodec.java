@@ -15,6 +15,7 @@ import io.keptlog.service.ProduceService.Partitioning;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.InstantSource;
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -64,7 +65,11 @@ public final class ProduceCodec {
                 var parser = new SendMessagesParser(
                         whole.bytes(), whole.length(), batch, randomIds, Micros.now(clock), storesKey);
                 Partitioning partitioning = parser.parse();
-                return new ProduceBody(partitioning, batch.build(), batch);
+                ExtraMembers extras = parser.hasExtras()
+                        ? new ExtraMembers(
+                                Arrays.copyOf(whole.bytes(), whole.length() + JsonScanner.SLACK_BYTES), whole.length())
+                        : null;
+                return new ProduceBody(partitioning, batch.build(), batch, extras);
             } catch (RuntimeException e) {
                 batch.close();
                 throw e;
@@ -100,7 +105,7 @@ public final class ProduceCodec {
                 batch.begin();
                 batch.payload(whole.bytes(), 0, whole.length());
                 batch.end(id.high(), id.low(), Micros.now(clock));
-                return new ProduceBody(partitioning, batch.build(), batch);
+                return new ProduceBody(partitioning, batch.build(), batch, null);
             } catch (RuntimeException e) {
                 batch.close();
                 throw e;
@@ -218,8 +223,11 @@ public final class ProduceCodec {
     /**
      * A complete produce request, validated and encoded. The batch uses pooled memory and is valid until {@link #close}, which the receiver
      * must call after the append, successful or not. Not thread-safe.
+     *
+     * @param extras null unless a JSON body has members without an effect
      */
-    public record ProduceBody(Partitioning partitioning, MessageBatch batch, BatchBuilder owner)
+    public record ProduceBody(
+            Partitioning partitioning, MessageBatch batch, BatchBuilder owner, @Nullable ExtraMembers extras)
             implements AutoCloseable {
         @Override
         public void close() {

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Parses Iggy's SendMessages from a whole JSON body straight into a batch, without creating an object for each message. Members can come in
- * any order. Unknown members are refused at the top level and ignored inside partitioning and messages. Duplicate members are refused. For
+ * any order. Unknown members are refused at the top level and left to {@link ExtraMembers} inside partitioning and messages. Duplicate members are refused. For
  * one body; not thread-safe.
  */
 final class SendMessagesParser {
@@ -31,6 +31,7 @@ final class SendMessagesParser {
     private static final byte[] PAYLOAD = "payload".getBytes(US_ASCII);
     private static final byte[] USER_HEADERS = "user_headers".getBytes(US_ASCII);
     private static final byte[] HEADER = "header".getBytes(US_ASCII);
+    private static final byte[] SIZE = "size".getBytes(US_ASCII);
     private static final byte[] KIND = "kind".getBytes(US_ASCII);
     private static final byte[] KEY = "key".getBytes(US_ASCII);
     private static final byte[] VALUE = "value".getBytes(US_ASCII);
@@ -42,6 +43,10 @@ final class SendMessagesParser {
             .map(kind -> kind.wireName().getBytes(US_ASCII))
             .toArray(byte[][]::new);
 
+    private static final String ENVELOPE =
+            " This path takes JSON only in the envelope {\"partitioning\": {\"kind\": \"balanced\"}, \"messages\":"
+                    + " [{\"payload\": \"BASE64\"}]}. To store any JSON as it is, POST it to the topic's path /events instead of /messages.";
+
     private static final int SEEN_ID = 1;
     private static final int SEEN_PAYLOAD = 2;
     private static final int SEEN_USER_HEADERS = 4;
@@ -52,10 +57,12 @@ final class SendMessagesParser {
     private final JsonScanner json;
     private final BatchBuilder batch;
     private final RandomIds randomIds;
+    private final int length;
     private final long originMicros;
     private final boolean storesKey;
     private final MessageIds id = new MessageIds();
     private final MessageIds sdkId = new MessageIds();
+    private boolean hasExtras;
     private int seen;
     private int payloadPosition;
     private boolean payloadInBody;
@@ -72,6 +79,7 @@ final class SendMessagesParser {
             byte[] body, int length, BatchBuilder batch, RandomIds randomIds, long originMicros, boolean storesKey) {
         this.storesKey = storesKey;
         this.json = new JsonScanner(body, length, place);
+        this.length = length;
         this.batch = batch;
         this.randomIds = randomIds;
         this.originMicros = originMicros;
@@ -83,6 +91,46 @@ final class SendMessagesParser {
      * @throws KeptlogException as {@code ProduceCodec.readJson}; the batch is then unusable
      */
     Partitioning parse() {
+        try {
+            return envelope();
+        } catch (KeptlogException e) {
+            throw isOtherJson() && !e.reason().endsWith(ENVELOPE)
+                    ? new KeptlogException(e.code(), e.reason() + ENVELOPE, e.field())
+                    : e;
+        }
+    }
+
+    /** Whether the body is a JSON value that is not meant as an envelope, such as an application's event. */
+    private boolean isOtherJson() {
+        var again = new JsonScanner(json.body(), length, new Place());
+        try {
+            if (again.peek() != '{') {
+                again.skipValue();
+                return true;
+            }
+            for (boolean more = again.beginObject(); more; more = again.nextMember()) {
+                if (again.textIs(PARTITIONING)) {
+                    return false;
+                }
+                again.skipValue();
+            }
+            return true;
+        } catch (KeptlogException notJson) {
+            return false;
+        }
+    }
+
+    /** Whether {@link #parse} has skipped a member that Iggy's clients do not send. */
+    boolean hasExtras() {
+        return hasExtras;
+    }
+
+    private void skipExtra() {
+        hasExtras |= !json.textIs(SIZE);
+        json.skipValue();
+    }
+
+    private Partitioning envelope() {
         Partitioning partitioning = null;
         boolean messages = false;
         int messagesPosition = 0;
@@ -146,7 +194,7 @@ final class SendMessagesParser {
     private KeptlogException unknownMember() {
         int shown = Math.min(json.textEnd() - json.textBase(), NAME_SHOWN_BYTES);
         String name = new String(json.text(), json.textBase(), shown, UTF_8);
-        return new KeptlogException(ErrorCode.INVALID_COMMAND, "Unknown member: " + name, name);
+        return new KeptlogException(ErrorCode.INVALID_COMMAND, "Unknown member: " + name + "." + ENVELOPE, name);
     }
 
     private static KeptlogException missing(String name) {
@@ -193,7 +241,7 @@ final class SendMessagesParser {
                 begin(SEEN_HEADER, "header");
                 readSdkHeader();
             } else {
-                json.skipValue();
+                skipExtra();
             }
             place.member("");
         }
@@ -321,7 +369,7 @@ final class SendMessagesParser {
                 json.refuseTwice(value != null);
                 value = partitioningValue();
             } else {
-                json.skipValue();
+                skipExtra();
             }
             place.top("partitioning");
         }
@@ -420,7 +468,7 @@ final class SendMessagesParser {
                 json.refuseTwice(value != null);
                 value = headerPart("value", ErrorCode.INVALID_HEADER_VALUE);
             } else {
-                json.skipValue();
+                skipExtra();
             }
             place.part("");
         }
@@ -450,7 +498,7 @@ final class SendMessagesParser {
                 json.refuseTwice(bytes != null);
                 bytes = headerBytes(refusal);
             } else {
-                json.skipValue();
+                skipExtra();
             }
             place.part(name);
         }

@@ -122,6 +122,10 @@ public final class Accept {
         List<MediaType> wanted = ranges.stream()
                 .filter(range -> range.getQualityValue() > 0 && (json || !range.includes(MediaType.APPLICATION_JSON)))
                 .toList();
+        if (wanted.isEmpty()) {
+            // With an empty list, Spring would find no handler for its own error.
+            return List.of(new MediaType("none", "none"));
+        }
         if (wanted.size() <= FOR_SPRING_MAX) {
             return wanted;
         }

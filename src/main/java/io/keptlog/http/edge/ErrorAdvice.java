@@ -46,6 +46,9 @@ import org.springframework.web.bind.annotation.RestControllerAdvice;
 import org.springframework.web.context.request.async.AsyncRequestNotUsableException;
 import org.springframework.web.method.annotation.MethodArgumentTypeMismatchException;
 import tools.jackson.core.JacksonException;
+import tools.jackson.core.StreamReadConstraints;
+import tools.jackson.core.exc.InputCoercionException;
+import tools.jackson.core.exc.StreamConstraintsException;
 import tools.jackson.databind.DatabindException;
 import tools.jackson.databind.exc.MismatchedInputException;
 
@@ -190,6 +193,21 @@ class ErrorAdvice {
             }
         }
         Throwable cause = e.getCause();
+        if (cause instanceof StreamConstraintsException) {
+            return new KeptlogException(
+                    ErrorCode.INVALID_FORMAT,
+                    "The JSON body exceeds a limit: it can be nested " + Limits.JSON_DEPTH_MAX
+                            + " levels deep, a number can have " + Limits.JSON_NUMBER_MAX_CHARS
+                            + " characters, and a member's name "
+                            + StreamReadConstraints.DEFAULT_MAX_NAME_LEN + ".");
+        }
+        if (cause instanceof InputCoercionException range) {
+            String member = path(range);
+            return new KeptlogException(
+                    ErrorCode.INVALID_FORMAT,
+                    (member == null ? "A number" : "'" + member + "'") + " is out of range.",
+                    member);
+        }
         String field = field(cause);
         if (field != null) {
             Class<?> type = cause instanceof MismatchedInputException mismatch ? mismatch.getTargetType() : null;
@@ -204,6 +222,12 @@ class ErrorAdvice {
                 String member = shown(twice.group(1));
                 return new KeptlogException(
                         ErrorCode.INVALID_FORMAT, "'" + member + "' appears more than once.", member);
+            }
+            if (fault.getOriginalMessage().contains("surrogate")) {
+                return new KeptlogException(
+                        ErrorCode.INVALID_FORMAT,
+                        "The body has a surrogate without its other half, which is no Unicode character"
+                                + position(fault) + ".");
             }
             return new KeptlogException(ErrorCode.INVALID_FORMAT, "The body is not valid JSON" + position(fault) + ".");
         }
@@ -256,7 +280,11 @@ class ErrorAdvice {
     }
 
     private static @Nullable String field(@Nullable Throwable fault) {
-        if (!(fault instanceof DatabindException bind) || bind.getPath().isEmpty()) {
+        return fault instanceof DatabindException bind ? path(bind) : null;
+    }
+
+    private static @Nullable String path(JacksonException bind) {
+        if (bind.getPath().isEmpty()) {
             return null;
         }
         String path = bind.getPath().stream()

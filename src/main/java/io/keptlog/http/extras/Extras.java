@@ -25,7 +25,6 @@ import org.jspecify.annotations.Nullable;
 public final class Extras {
     private static final String PARAMETER = "query parameter";
     private static final String HEADER = "header";
-    private static final Set<String> ASK_FOR_NOTHING = Set.of("", "[]", "{}");
 
     private final HttpServletResponse response;
     private final Supplier<List<Setting>> settings;
@@ -81,17 +80,13 @@ public final class Extras {
     private void judge(String kind, String path, String name, @Nullable String value, List<Setting> candidates) {
         Setting meant = Setting.meant(name, candidates);
         String field = path + shown(name);
-        if (meant != null && asksForSomething(value) && !meant.takesEffect().test(String.valueOf(value))) {
+        if (meant != null && meant.isMissedBy(value)) {
             throw refusal(kind, field, meant.advice());
         }
         Warnings.add(
                 response,
                 "ignored",
                 "The " + kind + " '" + field + "' has no effect here." + (meant == null ? "" : " " + meant.advice()));
-    }
-
-    static boolean asksForSomething(@Nullable String value) {
-        return value != null && !ASK_FOR_NOTHING.contains(value);
     }
 
     /**
@@ -134,7 +129,9 @@ public final class Extras {
                     request.getParameterMap().entrySet()) {
                 String name = parameter.getKey();
                 boolean read = known.parameters.contains(name)
-                        || (name.equals("consistency") && request.getMethod().equals("GET"));
+                        || (name.equals("consistency")
+                                && (request.getMethod().equals("GET")
+                                        || request.getMethod().equals("HEAD")));
                 if (!read || parameter.getValue().length > 1) {
                     visit(PARAMETER, name, List.of(parameter.getValue()), read, visitor);
                 }

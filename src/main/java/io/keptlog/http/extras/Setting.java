@@ -8,8 +8,12 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
 
 /**
  * Something that a request can ask for, and what takes effect in this request.
@@ -30,9 +34,11 @@ public record Setting(List<String> names, String advice, Predicate<String> takes
             entry("count", List.of("limit", "maxmessages", "maxcount")),
             entry("kind", List.of("strategy")),
             entry("offset", List.of("startoffset", "fromoffset")),
+            entry("from", List.of("start", "since")),
             entry("autocommit", List.of("commit", "enableautocommit")),
             entry("wait", List.of("waitus")),
             entry("waitus", List.of("wait")),
+            entry("maxbytes", List.of("maxsize")),
             entry("options", List.of("opts", "config", "settings")),
             entry("messageexpiry", List.of("expiry", "retention", "ttl")),
             entry("maxtopicsize", List.of("maxsize", "retentionbytes")),
@@ -46,6 +52,9 @@ public record Setting(List<String> names, String advice, Predicate<String> takes
             entry("userheaders", List.of("headers")),
             entry("producerepoch", List.of("epoch")),
             entry("producersequence", List.of("sequence", "seq", "producerseq")));
+
+    private static final Pattern LEADING_ZEROS = Pattern.compile("^0+(?=[0-9])");
+    private static final Set<String> ASK_FOR_NOTHING = Set.of("", "[]", "{}");
 
     /** Settings whose values differ when their case does. */
     private static final Set<String> CASE_MATTERS = Set.of("name", "username", "consumerid", "key", "payload", "value");
@@ -65,6 +74,27 @@ public record Setting(List<String> names, String advice, Predicate<String> takes
         return of(name, advice, value -> exact ? value.equals(effective) : isSame(value, effective));
     }
 
+    /** A member whose value is an object. It takes effect unless one of its members asks for something else than these settings. */
+    public static Setting ofObject(String name, String advice, List<Setting> inside) {
+        return of(name, advice, json -> {
+            try {
+                JsonNode object = JsonMapper.shared().readTree(json);
+                return object.isObject()
+                        && object.properties().stream().noneMatch(member -> {
+                            Setting meant = meant(member.getKey(), inside);
+                            return meant != null && meant.isMissedBy(BodyMembers.text(member.getValue()));
+                        });
+            } catch (JacksonException e) {
+                return false;
+            }
+        });
+    }
+
+    /** Whether an extra with this value asks for something that does not take effect. Null and empty values ask for nothing. */
+    boolean isMissedBy(@Nullable String value) {
+        return value != null && !ASK_FOR_NOTHING.contains(value) && !takesEffect.test(value);
+    }
+
     /** Compares words in any case, flags in their usual spellings, and numbers with or without leading zeros. */
     public static boolean isSame(String value, @Nullable String effective) {
         String word = value.toLowerCase(Locale.ROOT);
@@ -72,8 +102,8 @@ public record Setting(List<String> names, String advice, Predicate<String> takes
             case null -> word.equals("false");
             case "true" -> Set.of("true", "1", "yes", "on").contains(word);
             case "false" -> Set.of("false", "0", "no", "off").contains(word);
-            default -> word.replaceFirst("^0+(?=[0-9])", "").equalsIgnoreCase(effective)
-                    || value.equalsIgnoreCase(effective);
+            default -> value.equalsIgnoreCase(effective)
+                    || LEADING_ZEROS.matcher(word).replaceFirst("").equals(effective);
         };
     }
 

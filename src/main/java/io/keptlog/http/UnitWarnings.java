@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http;
+
+import io.keptlog.http.extras.Warnings;
+import jakarta.servlet.http.HttpServletResponse;
+import java.util.concurrent.TimeUnit;
+
+/** Warns of numbers that are valid as microseconds but were probably meant in another unit. */
+final class UnitWarnings {
+    /** In seconds, this is the year 2001. */
+    private static final long SECONDS_FROM = 1_000_000_000L;
+    /** In milliseconds 1973, in seconds 5138. */
+    private static final long MILLIS_FROM = 100_000_000_000L;
+    /** In microseconds 1973. */
+    private static final long MICROS_FROM = 100_000_000_000_000L;
+    /** In nanoseconds 2001 to 2096. Above that are the numbers by which programs mean "the end". */
+    private static final long NANOS_FROM = 1_000_000_000_000_000_000L;
+
+    private static final long NANOS_TO = 4 * NANOS_FROM;
+
+    private UnitWarnings() {}
+
+    static void expiry(HttpServletResponse response, String field, long micros) {
+        if (micros > 0 && micros < TimeUnit.SECONDS.toMicros(1)) {
+            Warnings.add(
+                    response,
+                    "short_expiry",
+                    "'" + field + "' is " + micros
+                            + " microseconds, which is less than a second. A number without a unit means microseconds.");
+        }
+    }
+
+    static void timestamp(HttpServletResponse response, long micros) {
+        if (micros >= SECONDS_FROM && micros < MICROS_FROM) {
+            unit(response, micros < MILLIS_FROM ? "seconds" : "milliseconds");
+        } else if (micros >= NANOS_FROM && micros < NANOS_TO) {
+            unit(response, "nanoseconds");
+        }
+    }
+
+    private static void unit(HttpServletResponse response, String unit) {
+        Warnings.add(
+                response,
+                "timestamp_unit",
+                "The timestamp in 'value' looks like " + unit + ", but it is read as microseconds since 1970.");
+    }
+}

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.edge;
+
+import jakarta.servlet.ServletException;
+import jakarta.servlet.http.HttpServletRequest;
+import java.io.IOException;
+import java.util.function.BooleanSupplier;
+import org.apache.catalina.connector.Request;
+import org.apache.catalina.connector.Response;
+import org.apache.catalina.valves.ValveBase;
+import org.apache.coyote.ActionCode;
+import org.springframework.boot.tomcat.servlet.TomcatServletWebServerFactory;
+import org.springframework.boot.web.server.WebServerFactoryCustomizer;
+import org.springframework.stereotype.Component;
+
+/**
+ * Lets a poll that would store an offset find out whether its client has hung up during the wait. The servlet API cannot tell, and the first
+ * write to such a connection succeeds.
+ */
+public final class ClosedByClient extends ValveBase {
+    private static final String ATTRIBUTE = ClosedByClient.class.getName();
+
+    ClosedByClient() {
+        super(true);
+    }
+
+    /** Does not wait. False for requests without {@code auto_commit}. Call it on the request's thread. */
+    public static boolean test(HttpServletRequest request) {
+        return request.getAttribute(ATTRIBUTE) instanceof BooleanSupplier closed && closed.getAsBoolean();
+    }
+
+    @Override
+    public void invoke(Request request, Response response) throws IOException, ServletException {
+        String query = request.getQueryString();
+        if (query != null && query.contains("auto_commit=true")) {
+            request.setAttribute(ATTRIBUTE, (BooleanSupplier) () -> isClosed(request.getCoyoteRequest()));
+        }
+        getNext().invoke(request, response);
+    }
+
+    /** Tomcat reports the end of the input as one available byte, each time. It reports the bytes of a pipelined request only once. */
+    private static boolean isClosed(org.apache.coyote.Request request) {
+        if (request.getContentLengthLong() > 0 || request.getHeader("Transfer-Encoding") != null) {
+            return false;
+        }
+        request.action(ActionCode.AVAILABLE, true);
+        request.action(ActionCode.AVAILABLE, true);
+        return request.getAvailable() > 0;
+    }
+
+    @Component
+    static class Installer implements WebServerFactoryCustomizer<TomcatServletWebServerFactory> {
+        @Override
+        public void customize(TomcatServletWebServerFactory factory) {
+            factory.addEngineValves(new ClosedByClient());
+        }
+    }
+}
