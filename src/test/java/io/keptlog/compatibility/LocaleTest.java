@@ -43,15 +43,12 @@ class LocaleTest {
     void aDirectoryWithPersianNamesOpensInPersianAndThenInTurkish() throws IOException {
         unpack("persian");
         run("fa-IR", root -> {
-            assertThat(root.offset(TOPIC, 0, "7").expect(200).text("/stored_offset"))
-                    .isEqualTo("1");
+            root.offset(TOPIC, 0, "7").expect(200).has("/stored_offset", 1);
             root.get("/actuator/health").expect(200).has("/components/recovery/details/open_reports", 0);
             root.produce(TOPIC, 0, "three");
         });
         try (Stream<Path> files = Files.walk(directory)) {
-            assertThat(files)
-                    .allSatisfy(file ->
-                            assertThat(directory.relativize(file).toString()).isASCII());
+            assertThat(files.map(directory::relativize).toList().toString()).isASCII();
         }
         run("tr-TR", root -> {
             assertThat(root.readAll(TOPIC, 0)).containsExactly("one", "two", "three");
