@@ -55,6 +55,29 @@ class ReleasedScriptsTest {
                 .isEqualTo(value);
     }
 
+    /** A script may treat anything on standard error as a failure. */
+    @Test
+    void ordinaryCommandsGetNoWarningFromTheServer() {
+        for (String command : new String[] {
+            "topic create @ t --partitions 2 --durability persisted --option message_expiry=1h",
+            "produce @ t --partition 1 " + password,
+            "produce @ t --key k -H a=b --persisted " + password,
+            "tail @ t --no-follow --persisted",
+            "consume @ t --consumer c",
+            "offset set @ t 0 --consumer c --partition 1",
+            "offset delete @ t --consumer c",
+            "topic update @ t --option message_expiry=2h --reset max_topic_size",
+            "topic flush @ t",
+            "explain @ t",
+            "stream delete @ --yes"
+        }) {
+            assertThat(run(command.replaceFirst("@", stream)))
+                    .as(command)
+                    .returns("", CommandRun::err)
+                    .returns(0, CommandRun::exitCode);
+        }
+    }
+
     @Test
     void streamCreatePassesAnOptionAfterOToTheServer() {
         assertThat(run("stream create " + stream + "-2 -o colour=red").err()).contains("unsupported_option_key");

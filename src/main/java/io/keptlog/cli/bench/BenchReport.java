@@ -55,7 +55,10 @@ final class BenchReport {
             try {
                 measurements.add(Output.JSON.readValue(line, Measurement.class));
             } catch (JacksonException e) {
-                throw new IOException("line " + number + " of " + file + " is not a result of this command", e);
+                throw new IOException(
+                        "line " + number + " of " + file + " is not a result of this command: "
+                                + e.getOriginalMessage(),
+                        e);
             }
         }
         return measurements;

@@ -33,6 +33,10 @@ public record Plan(
         between("--batch", batch, BATCH_MAX);
         between("--size", payloadBytes, PAYLOAD_MAX_BYTES);
         between("--partitions", partitions, PARTITIONS_MAX);
+        // A line of a file of results may lack them.
+        if (workload == null || durability == null || ack == null) {
+            throw new IllegalArgumentException("workload, durability or ack is missing");
+        }
         ack = ack.toLowerCase(Locale.ROOT);
         durability = durability.toLowerCase(Locale.ROOT);
         if (!ack.equals("replicated") && !ack.equals("none")) {

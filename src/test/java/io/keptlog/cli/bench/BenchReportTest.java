@@ -76,6 +76,8 @@ class BenchReportTest {
         assertThatThrownBy(() -> BenchReport.read(file))
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining("line 2");
+        Files.writeString(file, Output.json(measured("persisted", 1, 1)).replace("\"produce\"", "null"));
+        assertThatThrownBy(() -> BenchReport.read(file)).hasMessageContainingAll("line 1", "workload");
     }
 
     @Test
