@@ -159,7 +159,7 @@ public final class OffsetService {
      * The progress of one consumer in one partition.
      *
      * @param currentOffset offset of the newest visible message, 0 when there is none
-     * @param lag visible messages after the stored offset
+     * @param lag visible messages after the stored offset that were not deleted
      */
     public record Position(ConsumerKey consumer, int partitionId, long storedOffset, long currentOffset, long lag) {}
 
@@ -182,7 +182,10 @@ public final class OffsetService {
                 break;
             }
             List<OffsetStore.ConsumerOffset> stored = offsets.list(spec);
-            long visibleEnd = stored.isEmpty() ? 0 : visibleEnd(openLogs.findNow(spec));
+            PartitionLog log = stored.isEmpty() ? null : openLogs.findNow(spec);
+            PartitionLog.LogStatus status = log == null ? null : log.status();
+            long firstOffset = status == null ? 0 : status.firstOffset();
+            long visibleEnd = status == null ? 0 : status.visibleEnd();
             stored.stream()
                     .sorted(BY_KIND_AND_ID)
                     .map(c -> new Position(
@@ -190,7 +193,7 @@ public final class OffsetService {
                             spec.ref().partitionId(),
                             c.offset(),
                             Math.max(0, visibleEnd - 1),
-                            Math.max(0, visibleEnd - 1 - c.offset())))
+                            Math.max(0, visibleEnd - Math.max(firstOffset, c.offset() + 1))))
                     .forEach(positions::add);
         }
         return new Positions(

@@ -15,18 +15,21 @@ import io.keptlog.domain.RecoveryReport.KeptReport;
 import io.keptlog.domain.ServiceObserver;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
-import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.service.CatalogLookup.Missing;
+import io.keptlog.service.SegmentAges.AgedSegment;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.OffsetStore.ConsumerOffset;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.SealedSegment;
+import io.keptlog.storage.PartitionLog.Segments;
 import io.keptlog.storage.RecoveryReports;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
@@ -34,12 +37,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Deletes the oldest sealed segments of a partition: in the background when a topic exceeds {@code message_expiry} or
- * {@code max_topic_size}, and on request. The age of a segment is that of its newest message, by append time. The size limit applies to
- * sealed segments and is divided equally among the partitions.
+ * Deletes the oldest segments of partitions: in the background as the {@link RetentionPlan} of their topic says, and on request. In a cluster,
+ * every broker runs the rounds for all topics.
  *
- * <p>A segment stays as long as a consumer that stores its offset has not read all of it; without stored offsets nothing protects it. The
- * active segment always stays. A crash may bring back segments whose deletion was not recorded yet; the next round deletes them again.
+ * <p>A segment stays as long as a consumer that stores its offset has not read all of it; without stored offsets nothing protects it. A crash
+ * may bring back segments whose deletion was not recorded yet; the next round deletes them again.
  * Nothing is deleted while limits or offsets may be missing because of damage.
  */
 public final class RetentionService implements AutoCloseable {
@@ -48,7 +50,8 @@ public final class RetentionService implements AutoCloseable {
     private static final Duration SYNC_WAIT = Duration.ofSeconds(5);
     private static final Duration CLOSE_WAIT = Duration.ofSeconds(1);
     private static final Duration WARN_EVERY = Duration.ofHours(1);
-    private static final int WARNED_TOPICS_MAX = 10_000;
+    private static final int WARNINGS_MAX = 10_000;
+    private static final Segments NO_SEGMENTS = new Segments(List.of(), null);
 
     private final Catalog catalog;
     private final OpenLogs openLogs;
@@ -58,9 +61,13 @@ public final class RetentionService implements AutoCloseable {
     private final InstantSource clock;
     private final Duration interval;
     private final PeriodicTask task;
-    /** The time of the last warning that something holds back retention, by topic (as a reference with partition 0). */
-    private final Cache<PartitionRef, Instant> warned =
-            Caffeine.newBuilder().maximumSize(WARNED_TOPICS_MAX).build();
+    private final SegmentAges ages = new SegmentAges();
+    /** When each warning was last given. */
+    private final Cache<Warning, Instant> warned =
+            Caffeine.newBuilder().maximumSize(WARNINGS_MAX).build();
+
+    /** About the dates of a partition, or else about what holds back retention in a topic, which partition 0 stands for. */
+    private record Warning(PartitionRef partition, boolean aboutDates) {}
 
     public RetentionService(
             Catalog catalog,
@@ -93,73 +100,77 @@ public final class RetentionService implements AutoCloseable {
         for (StreamEntry stream : catalog.state().streams().values()) {
             for (TopicEntry topic : stream.topics().values()) {
                 if (topic.options().hasRetention()) {
-                    topic.specs().forEach(spec -> tryLimits(topic, spec));
+                    applyLimits(topic);
                 }
             }
         }
     }
 
     /** A partition that is damaged or out of reach must not keep the others from being cleaned up. */
-    private void tryLimits(TopicEntry topic, PartitionSpec spec) {
-        try {
-            applyLimits(topic, spec);
-        } catch (KeptlogException e) {
-            if (mayWarn(spec.ref())) {
-                LOG.warn("partition {}: retention is paused. {}", named(spec.ref()), e.reason());
+    private void applyLimits(TopicEntry topic) {
+        List<PartitionSpec> specs = topic.specs();
+        List<RetentionPlan> plans = RetentionPlan.of(topic.options(), segmentsOf(specs));
+        for (int i = 0; i < specs.size(); i++) {
+            try {
+                apply(specs.get(i), plans.get(i));
+            } catch (KeptlogException e) {
+                paused(specs.get(i), e);
             }
         }
     }
 
-    private void applyLimits(TopicEntry topic, PartitionSpec spec) {
+    private List<List<AgedSegment>> segmentsOf(List<PartitionSpec> specs) {
+        List<Segments> found = specs.stream().map(this::segmentsOf).toList();
+        // One time for all, so that the ages can be compared.
+        long now = Micros.now(clock);
+        List<List<AgedSegment>> aged = new ArrayList<>();
+        for (int i = 0; i < specs.size(); i++) {
+            warnOfFutureDates(specs.get(i).ref(), SegmentAges.newestAppendMicros(found.get(i)), now);
+            aged.add(ages.of(specs.get(i), found.get(i), now));
+        }
+        return aged;
+    }
+
+    private Segments segmentsOf(PartitionSpec spec) {
+        try {
+            PartitionLog log = openLogs.findNow(spec);
+            return log == null ? NO_SEGMENTS : log.segments();
+        } catch (KeptlogException e) {
+            paused(spec, e);
+            return NO_SEGMENTS;
+        }
+    }
+
+    private void apply(PartitionSpec spec, RetentionPlan plan) {
         PartitionLog log = openLogs.findNow(spec);
         if (log == null) {
             return;
         }
-        TopicOptions options = topic.options();
-        if (options.messageExpiryMicros() != TopicOptions.NEVER) {
-            delete(
-                    log,
-                    expiredEnd(log.sealedSegments(), options.messageExpiryMicros()),
-                    Gap.Reason.RETENTION,
-                    "message_expiry");
-        }
-        if (options.maxTopicSizeBytes() != TopicOptions.UNLIMITED) {
-            long share = Long.divideUnsigned(
-                    options.maxTopicSizeBytes(), topic.partitions().size());
-            delete(
-                    log,
-                    excessEnd(log.sealedSegments(), share),
-                    Gap.Reason.RETENTION,
-                    "max_topic_size, " + share + " bytes per partition");
+        delete(log, plan.sealedDueEnd(), Gap.Reason.RETENTION, plan.cause());
+        // While due segments are held back, sealing more would only add small files in every round.
+        if (plan.sealsActive() && log.status().firstOffset() >= plan.sealedDueEnd()) {
+            log.sealActive(Deadline.in(SYNC_WAIT));
+            if (plan.dueEnd() > plan.sealedDueEnd()) {
+                delete(log, plan.dueEnd(), Gap.Reason.RETENTION, plan.cause());
+            }
         }
     }
 
-    /** End of the oldest segments whose newest message has expired; 0 when there are none. */
-    private long expiredEnd(List<SealedSegment> sealed, long expiryMicros) {
-        long now = Micros.now(clock);
-        long end = 0;
-        for (SealedSegment segment : sealed) {
-            long age = Math.max(0, now - segment.newestAppendMicros());
-            if (Long.compareUnsigned(age, expiryMicros) <= 0) {
-                break;
-            }
-            end = segment.endOffset();
+    private void paused(PartitionSpec spec, KeptlogException cause) {
+        if (mayWarnOfTopic(spec.ref())) {
+            LOG.warn("partition {}: retention is paused. {}", named(spec.ref()), cause.reason());
         }
-        return end;
     }
 
-    /** End of the oldest segments that must go so that the rest fits the partition's share; 0 when all of them fit. */
-    private static long excessEnd(List<SealedSegment> sealed, long shareBytes) {
-        long bytes = sealed.stream().mapToLong(SealedSegment::sizeBytes).sum();
-        long end = 0;
-        for (SealedSegment segment : sealed) {
-            if (Long.compareUnsigned(bytes, shareBytes) <= 0) {
-                break;
-            }
-            bytes -= segment.sizeBytes();
-            end = segment.endOffset();
+    private void warnOfFutureDates(PartitionRef partition, long newestMicros, long nowMicros) {
+        if (SegmentAges.isFuture(newestMicros, nowMicros) && mayWarn(new Warning(partition, true))) {
+            LOG.warn(
+                    "partition {}: its newest messages are dated {}, which is in the future. The clock is behind, or was ahead when a message"
+                            + " was sent. New messages get this date until the clock reaches it; retention counts their age from the time"
+                            + " when their segment is sealed",
+                    named(partition),
+                    Instant.EPOCH.plus(newestMicros, ChronoUnit.MICROS));
         }
-        return end;
     }
 
     /**
@@ -202,7 +213,7 @@ public final class RetentionService implements AutoCloseable {
         long end = endOffset;
         if (slowest != null && slowest.offset() + 1 < endOffset) {
             end = slowest.offset() + 1;
-            if (reason == Gap.Reason.RETENTION && mayWarn(log.spec().ref())) {
+            if (reason == Gap.Reason.RETENTION && mayWarnOfTopic(log.spec().ref())) {
                 warn(log.spec().ref(), slowest, endOffset, why);
             }
         }
@@ -237,15 +248,18 @@ public final class RetentionService implements AutoCloseable {
         }
     }
 
-    /** Once an hour for each topic. */
-    private boolean mayWarn(PartitionRef partition) {
-        var topic = new PartitionRef(partition.streamId(), partition.topicId(), 0);
+    private boolean mayWarnOfTopic(PartitionRef partition) {
+        return mayWarn(new Warning(new PartitionRef(partition.streamId(), partition.topicId(), 0), false));
+    }
+
+    /** Once an hour, and again when the clock was set back. */
+    private boolean mayWarn(Warning warning) {
         Instant now = clock.instant();
-        Instant last = warned.getIfPresent(topic);
-        if (last != null && now.isBefore(last.plus(WARN_EVERY))) {
+        Instant last = warned.getIfPresent(warning);
+        if (last != null && !now.isBefore(last) && now.isBefore(last.plus(WARN_EVERY))) {
             return false;
         }
-        warned.put(topic, now);
+        warned.put(warning, now);
         return true;
     }
 

@@ -62,8 +62,21 @@ public interface PartitionLog {
     /** Wakes up readers when new messages become visible. Returns the same object for a visibility as long as the log is open. */
     TailWatch watch(Visibility visibility);
 
+    /** The segments that hold messages. */
+    Segments segments();
+
     /** The segments that take no more messages, oldest first. */
-    List<SealedSegment> sealedSegments();
+    default List<SealedSegment> sealedSegments() {
+        return segments().sealed();
+    }
+
+    /**
+     * Seals the active segment, unless it is empty, and waits until {@link #deleteSegments} can delete it. Offsets go on in the next one.
+     * Returns at the deadline without an error, and does nothing on a broker that does not own the partition.
+     *
+     * @throws io.keptlog.domain.KeptlogException the log takes no writes, or there is no room for the next segment
+     */
+    void sealActive(Deadline deadline);
 
     /**
      * Deletes every sealed segment that ends at or before the offset. A later read that starts below the new first offset reports the
@@ -81,8 +94,19 @@ public interface PartitionLog {
      * @param endOffset exclusive
      * @param sizeBytes size of its frames, without preallocated space
      * @param newestAppendMicros server time of the last append, microseconds since the epoch
+     * @param sealedMicros what the clock said when the segment was sealed, 0 when that is unknown. Unlike append times, it follows a clock
+     *     that was set back
      */
-    record SealedSegment(long baseOffset, long endOffset, long sizeBytes, long newestAppendMicros) {}
+    record SealedSegment(long baseOffset, long endOffset, long sizeBytes, long newestAppendMicros, long sealedMicros) {}
+
+    /** The segment that takes the next message; see {@link SealedSegment}. */
+    record ActiveSegment(long endOffset, long sizeBytes, long oldestAppendMicros, long newestAppendMicros) {}
+
+    /**
+     * @param sealed oldest first
+     * @param active null while it is empty, and when the log takes no writes
+     */
+    record Segments(List<SealedSegment> sealed, @Nullable ActiveSegment active) {}
 
     /**
      * An appended batch: where it lies, and how to wait until it is durable. When the append returns, the bytes are with the operating system

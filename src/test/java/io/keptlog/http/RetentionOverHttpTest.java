@@ -53,20 +53,24 @@ class RetentionOverHttpTest {
     }
 
     @Test
-    void sealedSegmentsThatAreTooOldAreDeletedAndTheReaderIsToldWhatIsMissing(CapturedOutput output) {
+    void segmentsThatAreTooOldAreDeletedAndTheReaderIsToldWhatIsMissing(CapturedOutput output) {
         String topic = topicWithSealed(2);
         retention.round();
         assertThat(segments(topic)).as("without a limit everything stays").isEqualTo(3);
         limit(topic, "message_expiry", 1);
-        assertThat(segments(topic)).as("the active segment stays").isEqualTo(1);
+        assertThat(segments(topic))
+                .as("an empty segment takes the next message")
+                .isEqualTo(1);
         assertThat(root.get("/actuator/prometheus").text())
                 .containsPattern("keptlog_segments_deleted_total\\{[^}]*retention[^}]*} [1-9]");
         Reply polled = root.poll(topic, "kind=offset&value=0")
                 .has("/gap/from_offset", 0)
-                .has("/gap/to_offset", 2)
+                .has("/gap/to_offset", 3)
                 .has("/gap/reason", "retention")
                 .has("/current_offset", 2);
-        assertThat(polled.offsets()).containsExactly(2L);
+        assertThat(polled.offsets()).isEmpty();
+        assertThat(root.poll(topic, "kind=last&count=1").offsets()).isEmpty();
+        root.get(topic).has("/messages_count", 0);
         root.produce(topic, 0, "next").has("/confirmations/0/base_offset", 3);
         assertThat(output.getOut())
                 .containsPattern(told(topic, "deleted offsets 0 to 1, \\d+ bytes \\(message_expiry\\)"));
@@ -83,12 +87,11 @@ class RetentionOverHttpTest {
     void theSizeLimitKeepsTheNewestSealedSegments(CapturedOutput output) {
         String topic = topicWithSealed(4);
         limit(topic, "max_topic_size", 2 << 20);
-        assertThat(segments(topic)).isBetween(2L, 4L);
+        assertThat(segments(topic)).isEqualTo(4);
         Reply first = root.poll(topic, "kind=first&count=1");
         assertThat(first.offsets().getFirst()).isPositive();
         assertThat(first.json().has("gap")).isFalse();
-        assertThat(output.getOut())
-                .containsPattern(told(topic, "deleted .*\\(max_topic_size, 2097152 bytes per partition\\)"));
+        assertThat(output.getOut()).containsPattern(told(topic, "deleted .*\\(max_topic_size\\)"));
     }
 
     @Test

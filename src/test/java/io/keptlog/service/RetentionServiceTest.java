@@ -16,6 +16,8 @@ import io.keptlog.service.TopicOption.TopicSettings;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 
@@ -71,12 +73,83 @@ class RetentionServiceTest {
     }
 
     @Test
-    void theActiveSegmentIsNeverDeleted() {
+    void theNewestSegmentExpiresTooAndOffsetsGoOn() {
         aLogOfThreeHours(Map.of("message_expiry", "1 min"));
-        server.passes(Duration.ofDays(30));
+        server.passes(Duration.ofSeconds(61));
         server.retention.round();
-        assertThat(first()).isEqualTo(6);
-        assertThat(server.log(0).status().segments()).isEqualTo(1);
+        assertThat(first()).isEqualTo(7);
+        server.produce("next");
+        assertThat(server.log(0).status().endOffset()).isEqualTo(8);
+    }
+
+    /** Sends one message a minute; each must stay for an hour, and go within a quarter of an hour and two rounds after that. */
+    private void trickleForFiveHours() {
+        long base = server.log(0).status().endOffset();
+        for (int minute = 1; minute <= 300; minute++) {
+            server.produce("drop");
+            server.passes(Duration.ofMinutes(1));
+            server.retention.round();
+            assertThat(base + minute - first()).isBetween(Math.min(minute, 60L), 77L);
+        }
+        assertThat(server.log(0).status().segments()).isLessThanOrEqualTo(7);
+    }
+
+    @Test
+    void messagesExpireWhileNewOnesTrickleIn() {
+        server.aTopic(1, Map.of("message_expiry", "1 h"));
+        trickleForFiveHours();
+    }
+
+    @Test
+    void aClockThatWasAheadIsReportedAndExpiryGoesOn() {
+        server.aTopic(1, Map.of("message_expiry", "1 h"));
+        server.passes(Duration.ofDays(365));
+        server.produce("from next year");
+        server.passes(Duration.ofDays(-365));
+        assertThat(warningsOf(server.retention::round))
+                .singleElement()
+                .asString()
+                .contains("partition 0/0/0 (orders/events)", "2027-11-30T10:00:00Z");
+        trickleForFiveHours();
+    }
+
+    @Test
+    void aSegmentThatWasSealedWhileTheClockWasAheadCountsFromWhenItIsSeen() {
+        server.aTopic(1, Map.of("message_expiry", "1 h"));
+        server.passes(Duration.ofDays(365));
+        server.produce("from next year");
+        server.log(0).roll();
+        server.passes(Duration.ofDays(-365));
+        server.retention.round();
+        server.passes(Duration.ofHours(1));
+        server.retention.round();
+        assertThat(first()).isZero();
+        server.passes(Duration.ofSeconds(1));
+        server.retention.round();
+        assertThat(first()).isOne();
+    }
+
+    @Test
+    void aConsumerThatStandsStillKeepsItsMessagesInFewSegments() {
+        server.aTopic(1, Map.of("message_expiry", "1 s"));
+        server.produce("read", "unread");
+        server.offsetStore.store(server.log(0).spec(), ConsumerKey.DEFAULT, 0);
+        for (int i = 0; i < 20; i++) {
+            server.passes(Duration.ofMinutes(1));
+            server.retention.round();
+            server.produce("more");
+        }
+        assertThat(first()).isZero();
+        assertThat(server.log(0).status().segments()).isEqualTo(2);
+    }
+
+    @Test
+    void lagLeavesOutDeletedMessages() {
+        aLogOfThreeHours(Map.of("message_expiry", "90 min"));
+        server.retention.round();
+        server.offsetStore.store(server.log(0).spec(), ConsumerKey.DEFAULT, 0);
+        assertThat(server.offsets.list(id(0), id(0)).positions().getFirst().lag())
+                .isEqualTo(3);
     }
 
     @Test
@@ -102,16 +175,64 @@ class RetentionServiceTest {
     }
 
     @Test
-    void sealedSegmentsAboveThePartitionsShareAreDeleted() {
-        server.aTopic(2, Map.of("max_topic_size", "4 MiB", "segment_size", "1 MiB"));
-        for (int i = 0; i < 3; i++) {
+    void onePartitionMayUseTheWholeSizeLimit() {
+        server.aTopic(8, Map.of("max_topic_size", "4 MiB", "segment_size", "1 MiB"));
+        for (int i = 1; i <= 6; i++) {
             server.produce(MEBIBYTE);
             server.log(0).roll();
+            server.retention.round();
+            assertThat(first()).isEqualTo(Math.max(0, i - 4));
         }
-        server.produce(MEBIBYTE);
+    }
+
+    private void send(int partition, int bytes) {
+        server.log(partition).append(ServiceFixture.batch("x".repeat(bytes)), Deadline.inMillis(1_000));
+        server.passes(Duration.ofSeconds(1));
+    }
+
+    private long topicBytes() {
+        return IntStream.range(0, 8)
+                .mapToLong(p -> server.log(p).status().sizeBytes())
+                .sum();
+    }
+
+    @Test
+    void activeSegmentsCountTowardsTheSizeLimitAndTheOldestGoFirst() {
+        server.aTopic(8, Map.of("max_topic_size", "2 MiB", "segment_size", "1 MiB"));
+        for (int partition = 7; partition >= 0; partition--) {
+            send(partition, 900_000);
+        }
         server.retention.round();
-        assertThat(first()).isEqualTo(2);
-        assertThat(server.log(1).status().firstOffset()).isZero();
+        assertThat(IntStream.range(0, 8).mapToLong(p -> server.log(p).status().messages()))
+                .containsExactly(1L, 1L, 1L, 0L, 0L, 0L, 0L, 0L);
+    }
+
+    @Test
+    void aTopicThatIsWrittenAllTheTimeStaysAtItsLimitAndKeepsItsNewestMessages() {
+        server.aTopic(8, Map.of("max_topic_size", "2 MiB", "segment_size", "1 MiB"));
+        var random = new Random(1);
+        for (int i = 0; i < 500; i++) {
+            int partition = random.nextInt(8);
+            send(partition, 1 + random.nextInt(60_000));
+            long before = topicBytes();
+            server.retention.round();
+            assertThat(topicBytes()).isBetween(Math.min(before, 2L << 20), 3L << 20);
+            assertThat(server.log(partition).status().messages()).isPositive();
+        }
+    }
+
+    @Test
+    void whatAConsumerHoldsBackCostsOtherPartitionsNothing() {
+        server.aTopic(8, Map.of("max_topic_size", "2 MiB", "segment_size", "1 MiB"));
+        for (int i = 0; i < 6; i++) {
+            send(0, 1 << 20);
+            server.log(0).roll();
+        }
+        server.offsetStore.store(server.log(0).spec(), ConsumerKey.DEFAULT, 0);
+        send(1, 100);
+        server.retention.round();
+        assertThat(first()).isOne();
+        assertThat(server.log(1).status().messages()).isOne();
     }
 
     @Test
@@ -136,34 +257,30 @@ class RetentionServiceTest {
 
     @Test
     void aConsumerThatHoldsBackRetentionIsReportedOnceAnHour() {
+        aLogOfThreeHours(Map.of("message_expiry", "1 min"));
+        server.offsetStore.store(server.log(0).spec(), new ConsumerKey(ConsumerKey.Kind.CONSUMER, -1), 5);
+        assertThat(warningsOf(server.retention::round)).isEmpty();
+        server.passes(Duration.ofHours(1));
+        assertThat(warningsOf(server.retention::round))
+                .singleElement()
+                .asString()
+                .contains("partition 0/0/0", "consumer 4294967295", "offset 5");
+        server.passes(Duration.ofMinutes(59));
+        assertThat(warningsOf(server.retention::round)).isEmpty();
+        server.passes(Duration.ofMinutes(1));
+        assertThat(warningsOf(server.retention::round)).hasSize(1);
+    }
+
+    private static List<String> warningsOf(Runnable work) {
         var logger = (Logger) LoggerFactory.getLogger(RetentionService.class);
         var seen = new ListAppender<ILoggingEvent>();
         seen.start();
         logger.addAppender(seen);
         try {
-            aLogOfThreeHours(Map.of("message_expiry", "1 min"));
-            server.offsetStore.store(server.log(0).spec(), new ConsumerKey(ConsumerKey.Kind.CONSUMER, -1), 5);
-            server.retention.round();
-            assertThat(warnings(seen)).isEmpty();
-            server.produce("more");
-            server.log(0).roll();
-            server.passes(Duration.ofHours(1));
-            server.retention.round();
-            server.passes(Duration.ofMinutes(59));
-            server.retention.round();
-            assertThat(warnings(seen))
-                    .singleElement()
-                    .asString()
-                    .contains("partition 0/0/0", "consumer 4294967295", "offset 5");
-            server.passes(Duration.ofMinutes(1));
-            server.retention.round();
-            assertThat(warnings(seen)).hasSize(2);
+            work.run();
         } finally {
             logger.detachAppender(seen);
         }
-    }
-
-    private static List<String> warnings(ListAppender<ILoggingEvent> seen) {
         return seen.list.stream()
                 .filter(event -> event.getLevel() == Level.WARN)
                 .map(ILoggingEvent::getFormattedMessage)

@@ -13,6 +13,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
+import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.TestBatches.Read;
 import java.math.BigInteger;
@@ -63,6 +64,18 @@ public abstract class IdempotentAppendContract extends PartitionLogContract {
         assertThat(again).isEqualTo(new Appended(0, 3, first.epoch(), true, again.syncTarget()));
         assertThat(log.append(sent(3, 2), soon()).baseOffset()).isEqualTo(7);
         assertThat(readAll(log)).hasSize(9);
+    }
+
+    @Test
+    void aRetryIsRecognisedAfterAllMessagesWereDeleted() {
+        PartitionLog log = create(REPLICATED);
+        log.append(sent(0, 3), soon());
+        log.sealActive(soon());
+        assertThat(log.deleteSegments(3, Gap.Reason.RETENTION)).hasSize(1);
+        Appended again = log.append(sent(0, 3), soon());
+        assertThat(again.duplicate()).isTrue();
+        again.awaitReplicated(soon());
+        assertThat(log.append(sent(3, 1), soon()).baseOffset()).isEqualTo(3);
     }
 
     @Test

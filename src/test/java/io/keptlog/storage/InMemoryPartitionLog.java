@@ -23,7 +23,9 @@ import io.keptlog.storage.producer.ProducerVerdict;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.LongSupplier;
 
 /** A log for tests in memory: a list of batches per segment. "Persisted" is what a test or a waiter says it is. */
@@ -39,10 +41,14 @@ public final class InMemoryPartitionLog implements PartitionLog {
     private final List<List<Batch>> segments = new ArrayList<>(List.of(new ArrayList<>()));
     private final ProducerStates producers = new ProducerStates();
     private final TailWatch watch = new TailWatch();
+    /** By the end offset of the segment. */
+    private final Map<Long, Long> sealedMicros = new HashMap<>();
+
     private boolean deletes = true;
     private long first;
     private long end;
     private long persisted;
+    private long lastAppendMicros;
     private Gap.Reason gapReason = Gap.Reason.RETENTION;
     private boolean closed;
     private KeptlogException appendFault;
@@ -85,6 +91,7 @@ public final class InMemoryPartitionLog implements PartitionLog {
 
     /** Begins a new segment. */
     public synchronized void roll() {
+        sealedMicros.put(end, nowMicros.getAsLong());
         segments.add(new ArrayList<>());
     }
 
@@ -104,7 +111,7 @@ public final class InMemoryPartitionLog implements PartitionLog {
         if (appendFault != null) {
             throw appendFault;
         }
-        long now = nowMicros.getAsLong();
+        long now = Math.max(lastAppendMicros, nowMicros.getAsLong());
         ProducerStamp stamp = batch.producer();
         if (stamp != null) {
             ProducerVerdict verdict = producers.decide(stamp, batch.count(), now);
@@ -123,6 +130,7 @@ public final class InMemoryPartitionLog implements PartitionLog {
         }
         byte[] records = Arrays.copyOfRange(batch.bytes(), batch.bodyOffset(), batch.bodyOffset() + batch.bodyLength());
         long base = end;
+        lastAppendMicros = now;
         segments.getLast().add(new Batch(records, base, batch.count(), now));
         end += batch.count();
         watch.tell();
@@ -261,18 +269,35 @@ public final class InMemoryPartitionLog implements PartitionLog {
     }
 
     @Override
-    public synchronized List<SealedSegment> sealedSegments() {
-        return segments.subList(0, segments.size() - 1).stream()
-                .map(InMemoryPartitionLog::sealed)
-                .toList();
+    public synchronized Segments segments() {
+        List<Batch> last = segments.getLast();
+        return new Segments(
+                segments.subList(0, segments.size() - 1).stream()
+                        .map(this::sealed)
+                        .toList(),
+                last.isEmpty()
+                        ? null
+                        : new ActiveSegment(
+                                end,
+                                sealed(last).sizeBytes(),
+                                last.getFirst().timeMicros(),
+                                last.getLast().timeMicros()));
     }
 
-    private static SealedSegment sealed(List<Batch> segment) {
+    @Override
+    public synchronized void sealActive(Deadline deadline) {
+        if (!segments.getLast().isEmpty()) {
+            roll();
+        }
+    }
+
+    private SealedSegment sealed(List<Batch> segment) {
         return new SealedSegment(
                 segment.getFirst().base(),
                 segment.getLast().end(),
                 segment.stream().mapToLong(b -> b.records().length).sum(),
-                segment.getLast().timeMicros());
+                segment.getLast().timeMicros(),
+                sealedMicros.getOrDefault(segment.getLast().end(), 0L));
     }
 
     public synchronized void refuseDeletions() {

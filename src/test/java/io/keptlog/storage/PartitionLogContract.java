@@ -288,6 +288,38 @@ public abstract class PartitionLogContract {
     }
 
     @Test
+    void theActiveSegmentCanBeSealedAndDeletedAndItsOffsetsGoOn() {
+        PartitionLog log = create(REPLICATED);
+        log.sealActive(soon());
+        assertThat(log.segments()).isEqualTo(new PartitionLog.Segments(List.of(), null));
+        for (long end = 3; end <= 6; end += 3) {
+            assertThat(log.append(TestBatches.batch(3, 10), soon()).endOffset()).isEqualTo(end);
+            PartitionLog.ActiveSegment active = log.segments().active();
+            assertThat(active.endOffset()).isEqualTo(end);
+            assertThat(active.sizeBytes()).isEqualTo(log.status().sizeBytes());
+            assertThat(active.oldestAppendMicros()).isPositive().isEqualTo(active.newestAppendMicros());
+
+            log.sealActive(soon());
+            log.sealActive(soon());
+
+            assertThat(log.segments().active()).isNull();
+            assertThat(log.deleteSegments(end, Gap.Reason.RETENTION))
+                    .singleElement()
+                    .satisfies(gone -> {
+                        assertThat(gone.sizeBytes()).isEqualTo(active.sizeBytes());
+                        assertThat(gone.sealedMicros()).isGreaterThan(gone.newestAppendMicros() - 1_000);
+                    });
+            assertThat(log.sealedSegments()).isEmpty();
+            assertThat(log.status().sizeBytes()).isZero();
+            assertThat(log.offsetAt(0, Visibility.TOPIC)).isEqualTo(end);
+            try (Slice slice = log.read(0, 10, 10_000, Visibility.TOPIC)) {
+                assertThat(slice.count()).isZero();
+                assertThat(slice.gap()).isEqualTo(new Gap(0, end, Gap.Reason.RETENTION));
+            }
+        }
+    }
+
+    @Test
     void aDeletedLogAnswersNotFound() {
         PartitionLog log = create(REPLICATED);
         log.append(TestBatches.batch(1, 10), soon());

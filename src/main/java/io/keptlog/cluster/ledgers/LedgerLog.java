@@ -3,6 +3,7 @@ package io.keptlog.cluster.ledgers;
 
 import io.keptlog.cluster.bookies.BookieMonitor;
 import io.keptlog.cluster.bookies.Bookies;
+import io.keptlog.cluster.ledgers.LedgerReader.LedgerFacts;
 import io.keptlog.cluster.ledgers.StoredFrame.Place;
 import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
@@ -23,7 +24,9 @@ import io.keptlog.storage.TailWatch;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.apache.bookkeeper.client.LedgerHandle;
@@ -40,6 +43,7 @@ import org.slf4j.LoggerFactory;
 public final class LedgerLog extends OwnedLog {
 
     private static final Logger LOG = LoggerFactory.getLogger(LedgerLog.class);
+    private static final long NEXT_LEDGER_CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
     private final LedgerClient client;
     private final BookieMonitor bookieMonitor;
@@ -185,10 +189,30 @@ public final class LedgerLog extends OwnedLog {
     }
 
     @Override
-    public List<SealedSegment> sealedSegments() {
-        var sizes = new TreeMap<Long, Long>();
-        ledger.getLedgersInfo().values().forEach(info -> sizes.put(info.getLedgerId(), info.getSize()));
-        return reader.sealedSegments(openLedger(), sizes);
+    public Segments segments() {
+        Long open = openLedger();
+        var facts = new TreeMap<Long, LedgerFacts>();
+        ledger.getLedgersInfo().forEach((id, info) -> {
+            // The library records the size of a ledger when it closes it.
+            boolean takesEntries = id.equals(open) && info.getSize() == 0;
+            facts.put(
+                    id,
+                    new LedgerFacts(
+                            takesEntries ? ledger.getCurrentLedgerSize() : info.getSize(),
+                            TimeUnit.MILLISECONDS.toMicros(info.getTimestamp())));
+        });
+        return reader.segments(open, facts);
+    }
+
+    @Override
+    public void sealActive(Deadline deadline) {
+        Long open = openLedger();
+        if (open != null && entries().containsKey(open) && roller.endLedger()) {
+            // The library creates the next ledger in the background, and has no callback for it.
+            while (open.equals(openLedger()) && !deadline.passed()) {
+                LockSupport.parkNanos(this, NEXT_LEDGER_CHECK_NANOS);
+            }
+        }
     }
 
     @Override

@@ -10,7 +10,9 @@ import io.keptlog.domain.Limits;
 import io.keptlog.domain.Offsets;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.storage.PartitionLog.ActiveSegment;
 import io.keptlog.storage.PartitionLog.SealedSegment;
+import io.keptlog.storage.PartitionLog.Segments;
 import io.keptlog.storage.frame.FrameChain;
 import java.util.ArrayList;
 import java.util.List;
@@ -268,23 +270,38 @@ final class LedgerReader implements AutoCloseable {
     }
 
     /**
-     * @param open the ledger that takes appends, which is left out
-     * @param sizes bytes by ledger
+     * What the metadata store says about a ledger.
+     *
+     * @param closedMicros 0 when it is open or the time is unknown
      */
-    List<SealedSegment> sealedSegments(@Nullable Long open, Map<Long, Long> sizes) {
+    record LedgerFacts(long sizeBytes, long closedMicros) {
+        static final LedgerFacts UNKNOWN = new LedgerFacts(0, 0);
+    }
+
+    /** @param open the ledger that takes appends; it and newer ones are not sealed */
+    Segments segments(@Nullable Long open, Map<Long, LedgerFacts> facts) {
         Deadline deadline = deadline();
         var sealed = new ArrayList<SealedSegment>();
-        entries().forEach((ledgerId, count) -> {
-            if (!ledgerId.equals(open)) {
-                StoredFrame last = reader.one(ledgerId, count - 1, deadline);
+        ActiveSegment active = null;
+        for (Map.Entry<Long, Long> ledger :
+                entries().headMap(open == null ? Long.MAX_VALUE : open, true).entrySet()) {
+            long id = ledger.getKey();
+            LedgerFacts known = facts.getOrDefault(id, LedgerFacts.UNKNOWN);
+            StoredFrame last = reader.one(id, ledger.getValue() - 1, deadline);
+            long newestMicros = last.header().appendTimeMicros();
+            if (open != null && id == open) {
+                active = new ActiveSegment(
+                        last.endOffset(), known.sizeBytes(), locator.firstAppendMicros(id, deadline), newestMicros);
+            } else {
                 sealed.add(new SealedSegment(
-                        locator.baseOffset(ledgerId, deadline),
+                        locator.baseOffset(id, deadline),
                         last.endOffset(),
-                        sizes.getOrDefault(ledgerId, 0L),
-                        last.header().appendTimeMicros()));
+                        known.sizeBytes(),
+                        newestMicros,
+                        known.closedMicros()));
             }
-        });
-        return List.copyOf(sealed);
+        }
+        return new Segments(List.copyOf(sealed), active);
     }
 
     /** Shrinks the caches if more partitions share the memory now, and closes ledgers that nobody reads. Call this every so often. */

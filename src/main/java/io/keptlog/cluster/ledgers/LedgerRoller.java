@@ -107,11 +107,20 @@ final class LedgerRoller {
         return client.bookies().shortage(policy, Deadline.inMillis(LOOKUP_MILLIS)) == null;
     }
 
-    /** Ends the open ledger now, or with the next append if one is in flight. Does nothing if the next ledger cannot be created. */
-    void endLedger() {
-        if (nextCanBeCreated() && !rollIfIdle()) {
+    /**
+     * Ends the open ledger now, or with the next append if one is in flight. Does nothing if the next ledger cannot be created.
+     *
+     * @return whether it ends now
+     */
+    boolean endLedger() {
+        if (!nextCanBeCreated()) {
+            return false;
+        }
+        boolean now = rollIfIdle();
+        if (!now) {
             requested = true;
         }
+        return now;
     }
 
     /**

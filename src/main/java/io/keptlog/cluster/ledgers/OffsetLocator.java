@@ -65,6 +65,11 @@ final class OffsetLocator {
         return start(ledgerId, deadline).baseOffset();
     }
 
+    /** The append time of the first entry of a ledger that has entries. */
+    long firstAppendMicros(long ledgerId, Deadline deadline) {
+        return start(ledgerId, deadline).appendTimeMicros();
+    }
+
     private Start start(long ledgerId, Deadline deadline) {
         Start known = starts.get(ledgerId);
         if (known == null) {

@@ -66,8 +66,13 @@ final class ReadOnlyLog extends OwnedLog {
     }
 
     @Override
-    public List<SealedSegment> sealedSegments() {
-        return reader.sealedSegments(null, Map.of());
+    public Segments segments() {
+        return reader.segments(null, Map.of());
+    }
+
+    @Override
+    public void sealActive(Deadline deadline) {
+        throw ClusterErrors.unavailable(reason);
     }
 
     @Override

@@ -168,9 +168,18 @@ public final class ForwardingLog implements PartitionLog, LedgerSyncTarget {
     }
 
     @Override
-    public List<SealedSegment> sealedSegments() {
+    public Segments segments() {
         Deadline deadline = readDeadline();
-        return ask(deadline, PartitionLog::sealedSegments, address -> peers.sealedSegments(address, spec, deadline));
+        return ask(deadline, PartitionLog::segments, address -> peers.segments(address, spec, deadline));
+    }
+
+    /** Not forwarded, because retention runs on every broker, and so on the owner. */
+    @Override
+    public void sealActive(Deadline deadline) {
+        OwnedPartition owned = ownership.find(spec);
+        if (owned != null) {
+            owned.log().sealActive(deadline);
+        }
     }
 
     @Override

@@ -38,6 +38,7 @@ import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.OffsetStore;
+import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.PartitionLog.SealedSegment;
 import io.netty.channel.ChannelOption;
@@ -259,7 +260,7 @@ public final class PeerClient implements AutoCloseable {
         return PeerCodec.status(ask(address, PeerGrpc.getStatusMethod(), PeerCodec.partition(spec), deadline));
     }
 
-    public List<SealedSegment> sealedSegments(String address, PartitionSpec spec, Deadline deadline) {
+    public PartitionLog.Segments segments(String address, PartitionSpec spec, Deadline deadline) {
         return PeerCodec.segments(
                 ask(address, PeerGrpc.getSealedSegmentsMethod(), PeerCodec.partition(spec), deadline));
     }
@@ -271,7 +272,8 @@ public final class PeerClient implements AutoCloseable {
                 .setEndOffset(end)
                 .setReason(reason.name())
                 .build();
-        return PeerCodec.segments(write(address, PeerGrpc.getDeleteSegmentsMethod(), request, deadline));
+        return PeerCodec.segments(write(address, PeerGrpc.getDeleteSegmentsMethod(), request, deadline))
+                .sealed();
     }
 
     public OptionalLong offset(String address, PartitionSpec spec, ConsumerKey consumer, Deadline deadline) {

@@ -27,6 +27,8 @@ import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.domain.message.Slice.RecordRun;
+import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.PartitionLog.ActiveSegment;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.PartitionLog.SealedSegment;
 import java.lang.foreign.MemorySegment;
@@ -215,16 +217,43 @@ final class PeerCodec {
                     .setBaseOffset(segment.baseOffset())
                     .setEndOffset(segment.endOffset())
                     .setSizeBytes(segment.sizeBytes())
-                    .setNewestAppendMicros(segment.newestAppendMicros());
+                    .setNewestAppendMicros(segment.newestAppendMicros())
+                    .setSealedMicros(segment.sealedMicros());
         }
         return reply.build();
     }
 
-    static List<SealedSegment> segments(Segments reply) {
-        return reply.getSegmentsList().stream()
-                .map(s -> new SealedSegment(
-                        s.getBaseOffset(), s.getEndOffset(), s.getSizeBytes(), s.getNewestAppendMicros()))
-                .toList();
+    static Segments segments(PartitionLog.Segments segments) {
+        Segments.Builder reply = segments(segments.sealed()).toBuilder();
+        ActiveSegment active = segments.active();
+        if (active != null) {
+            reply.getActiveBuilder()
+                    .setEndOffset(active.endOffset())
+                    .setSizeBytes(active.sizeBytes())
+                    .setOldestAppendMicros(active.oldestAppendMicros())
+                    .setNewestAppendMicros(active.newestAppendMicros());
+        }
+        return reply.build();
+    }
+
+    static PartitionLog.Segments segments(Segments reply) {
+        Segments.Active active = reply.getActive();
+        return new PartitionLog.Segments(
+                reply.getSegmentsList().stream()
+                        .map(s -> new SealedSegment(
+                                s.getBaseOffset(),
+                                s.getEndOffset(),
+                                s.getSizeBytes(),
+                                s.getNewestAppendMicros(),
+                                s.getSealedMicros()))
+                        .toList(),
+                reply.hasActive()
+                        ? new ActiveSegment(
+                                active.getEndOffset(),
+                                active.getSizeBytes(),
+                                active.getOldestAppendMicros(),
+                                active.getNewestAppendMicros())
+                        : null);
     }
 
     static Consumer consumer(ConsumerKey consumer) {

@@ -183,7 +183,7 @@ public final class PeerService extends PeerGrpc.PeerImplBase {
 
     @Override
     public void sealedSegments(Partition request, StreamObserver<Segments> reply) {
-        answer(reply, () -> PeerCodec.segments(readable(request).sealedSegments()));
+        answer(reply, () -> PeerCodec.segments(readable(request).segments()));
     }
 
     @Override

@@ -50,7 +50,7 @@ final class LogAppender implements SyncTarget {
     private final LogDirectory directory;
     private final LogContext context;
     private final ReentrantLock lock = new ReentrantLock();
-    /** Signalled when space is ready, a new segment has begun, or the log takes no more appends. */
+    /** Signalled when space is ready, a new segment has begun, a sealed one can be deleted, or the log takes no more appends. */
     private final Condition changed = lock.newCondition();
 
     private final GroupCommit groupCommit;
@@ -73,7 +73,8 @@ final class LogAppender implements SyncTarget {
         this.groupCommit =
                 new GroupCommit(new LogSync(), context.syncs(), log.synced().endOffset());
         this.space = new SegmentPreallocator(context, log, directory, lock, changed, groupCommit::fence);
-        this.producers = new ProducerStateManager(context, log, directory, lock, recovered.producers());
+        this.producers =
+                new ProducerStateManager(context, log, directory, lock, recovered.producers(), this::wakeAppends);
         this.checkpoints = new CheckpointWriter(log, directory, producers, recovered.checkpoint(), recovered.epochs());
     }
 
@@ -202,11 +203,51 @@ final class LogAppender implements SyncTarget {
         }
     }
 
+    /**
+     * See {@link io.keptlog.storage.PartitionLog#sealActive}. A crash leaves the old segment as the last one, or an empty one after it. The old
+     * one is deleted only when the empty one and a checkpoint that names it are on stable storage, so the end offset is never lost.
+     */
+    void sealActive(Deadline deadline) {
+        if (!deadline.tryLock(lock)) {
+            return;
+        }
+        try {
+            Tail last = log.end();
+            if (last.position() > SegmentHeader.FIRST_FRAME_POSITION
+                    && deadline.await(changed, () -> trySeal(last.active()))) {
+                // Without appends, nothing else would make the preallocator close the old file.
+                space.request();
+                SegmentSummary sealed = Objects.requireNonNull(last.active().sealed());
+                deadline.await(changed, () -> !log.open() || isDeletable(sealed));
+            }
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Returns false when it must wait for the next segment. Call with the lock held. */
+    private boolean trySeal(LogSegment segment) {
+        while (segment.sealed() == null) {
+            log.requireWritable();
+            if (rolling) {
+                return false;
+            }
+            PreparedSegment next = space.takeNext(SegmentHeader.FIRST_FRAME_POSITION + 1);
+            if (next == null) {
+                space.requireSpaceToCome();
+                return false;
+            }
+            roll(log.end(), next);
+        }
+        return true;
+    }
+
     /** Makes a prepared file the active segment. Call with the lock held. */
     private void roll(Tail last, PreparedSegment next) {
+        var header = new SegmentHeader(log.ref(), log.spec().incarnation(), last.endOffset(), context.nowMicros());
         LogSegment segment;
         try {
-            segment = createSegment(next, last.endOffset());
+            segment = createSegment(next, header);
         } catch (NoSpaceException e) {
             space.giveBackNext(next);
             throw context.diskFull(log.ref(), e);
@@ -215,7 +256,7 @@ final class LogAppender implements SyncTarget {
             groupCommit.fence(e);
             return;
         }
-        last.active().seal(last.position(), last.chain());
+        last.active().seal(last.position(), last.chain(), header.createdMicros());
         sealedUnsynced.add(last.active());
         List<LogSegment> segments = new ArrayList<>(log.segments());
         segments.add(segment);
@@ -228,11 +269,10 @@ final class LogAppender implements SyncTarget {
     }
 
     /** Gives up the lock meanwhile; {@link #rolling} keeps other appends out. */
-    private LogSegment createSegment(PreparedSegment next, long baseOffset) throws IOException {
+    private LogSegment createSegment(PreparedSegment next, SegmentHeader header) throws IOException {
         rolling = true;
         lock.unlock();
         try {
-            var header = new SegmentHeader(log.ref(), log.spec().incarnation(), baseOffset, context.nowMicros());
             return LogSegment.create(directory, context.mappings(), next, header);
         } finally {
             lock.lock();
@@ -345,6 +385,7 @@ final class LogAppender implements SyncTarget {
                     checkpoints.synced();
                     return;
                 }
+                wakeAppends();
                 checkpoints.sync();
                 for (LogSegment segment : sealedNow) {
                     context.background().execute(() -> writeIndex(segment));
@@ -411,7 +452,7 @@ final class LogAppender implements SyncTarget {
             }
             List<SealedSegment> deleted = new ArrayList<>(count);
             for (LogSegment segment : segments.subList(0, count)) {
-                deleted.add(Objects.requireNonNull(segment.sealed()).forRetention());
+                deleted.add(segment.forRetention());
                 deleteFiles(segment);
             }
             return List.copyOf(deleted);
@@ -420,23 +461,26 @@ final class LogAppender implements SyncTarget {
         }
     }
 
-    /**
-     * Counts the full segments before the offset that may go. A segment must be synced, because fsyncs run in order. It must also stay while
-     * the state of idempotent producers can only be restored from its frames, that is until a later snapshot is on stable storage.
-     */
+    /** Counts the full segments before the offset that may go. */
     private int deletable(List<LogSegment> segments, long endOffset) {
-        long end = Math.min(Math.min(endOffset, log.synced().endOffset()), producers.snapshotEnd());
         int count = 0;
         while (count < segments.size() - 1) {
             SegmentSummary summary = segments.get(count).sealed();
-            if (summary == null
-                    || summary.endOffset() > end
-                    || segments.get(count) == log.synced().segment()) {
+            if (summary == null || summary.endOffset() > endOffset || !isDeletable(summary)) {
                 break;
             }
             count++;
         }
         return count;
+    }
+
+    /**
+     * A later segment must be synced, because it keeps the log's end. A segment must also stay while the state of idempotent producers can
+     * only be restored from its frames, that is until a later snapshot is on stable storage.
+     */
+    private boolean isDeletable(SegmentSummary segment) {
+        return log.synced().active().baseOffset() >= segment.endOffset()
+                && producers.snapshotEnd() >= segment.endOffset();
     }
 
     private void recordFirstOffset(long firstOffset) {
@@ -462,7 +506,7 @@ final class LogAppender implements SyncTarget {
         }
     }
 
-    /** Fails every append that waits for space, because the log takes no more. Returns after the append that is writing now. */
+    /** Makes everybody who waits for space or for a sealed segment look again. Returns after the append that is writing now. */
     private void wakeAppends() {
         lock.lock();
         try {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.log;
 
+import io.keptlog.storage.PartitionLog.SealedSegment;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.StoreFile;
 import io.keptlog.storage.frame.FrameChain;
@@ -34,6 +35,8 @@ final class LogSegment implements MappingBudget.Mapped {
     private final OffsetIndex index;
     private volatile long firstAppendTimeMicros;
     private volatile @Nullable SegmentSummary sealed;
+    /** When the next segment was created. */
+    private volatile long sealedMicros;
 
     /** Null when the segment was full before this start. */
     private final @Nullable StoreFile file;
@@ -70,15 +73,18 @@ final class LogSegment implements MappingBudget.Mapped {
     /**
      * Opens a segment that recovery found.
      *
+     * @param sealedMicros when the next segment was created, 0 without one
      * @param takesFrames whether to open the file for writing as well
      */
-    static LogSegment open(FileLayer files, MappingBudget budget, RecoveredSegment found, boolean takesFrames)
+    static LogSegment open(
+            FileLayer files, MappingBudget budget, RecoveredSegment found, long sealedMicros, boolean takesFrames)
             throws IOException {
         StoreFile file = takesFrames ? files.open(found.file(), FileLayer.Mode.READ_WRITE) : null;
         try {
             SegmentSpace space = file == null ? null : new SegmentSpace(files, found.file(), file.size());
             var segment = new LogSegment(files, budget, found.file(), found.index(), file, space, true);
             segment.firstAppendTimeMicros = found.summary().firstAppendTimeMicros();
+            segment.sealedMicros = sealedMicros;
             segment.sealed = found.sealed() ? found.summary() : null;
             return segment;
         } catch (Throwable e) {
@@ -125,6 +131,17 @@ final class LogSegment implements MappingBudget.Mapped {
     @Nullable
     SegmentSummary sealed() {
         return sealed;
+    }
+
+    /** Call only for a sealed segment. */
+    SealedSegment forRetention() {
+        SegmentSummary summary = Objects.requireNonNull(sealed);
+        return new SealedSegment(
+                baseOffset,
+                summary.endOffset(),
+                summary.endPosition() - SegmentHeader.FIRST_FRAME_POSITION,
+                summary.end().lastAppendTimeMicros(),
+                sealedMicros);
     }
 
     /** The space that frames may be written to. */
@@ -187,7 +204,8 @@ final class LogSegment implements MappingBudget.Mapped {
     }
 
     /** Ends the segment before the tail shows the next one. */
-    void seal(long endPosition, FrameChain end) {
+    void seal(long endPosition, FrameChain end, long nowMicros) {
+        sealedMicros = nowMicros;
         sealed = new SegmentSummary(baseOffset, endPosition, firstAppendTimeMicros, end);
     }
 

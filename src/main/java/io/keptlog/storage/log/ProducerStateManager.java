@@ -38,6 +38,7 @@ final class ProducerStateManager {
     private final LogContext context;
     private final ProducerStates states;
     private final ReentrantLock appendLock;
+    private final Runnable snapshotWritten;
     private final AtomicBoolean writing = new AtomicBoolean();
     private volatile boolean seen;
     /** The newest snapshot, until it is written. */
@@ -52,11 +53,13 @@ final class ProducerStateManager {
             LogState log,
             LogDirectory directory,
             ReentrantLock appendLock,
-            RecoveredProducers recovered) {
+            RecoveredProducers recovered,
+            Runnable snapshotWritten) {
         this.log = log;
         this.directory = directory;
         this.context = context;
         this.appendLock = appendLock;
+        this.snapshotWritten = snapshotWritten;
         this.states = recovered.states();
         this.seen = recovered.seen();
         this.writtenEnd = recovered.snapshotEnd();
@@ -124,6 +127,10 @@ final class ProducerStateManager {
                 } finally {
                     writing.set(false);
                 }
+                // The fsync of a newer snapshot may have ended during the write.
+                if (log.open()) {
+                    synced();
+                }
             });
         }
     }
@@ -170,6 +177,7 @@ final class ProducerStateManager {
                     new ProducerSnapshotFile.Point(point.active().baseOffset(), point.position(), point.chain()),
                     ready.producers));
             writtenEnd = point.endOffset();
+            snapshotWritten.run();
         } catch (IOException e) {
             if (!log.condition().deleted()) {
                 LOG.warn("Cannot write the snapshot of producers of partition {}", log.ref(), e);

@@ -7,6 +7,7 @@ import io.keptlog.storage.file.FileLayer.StoreFile;
 import io.keptlog.storage.log.format.SegmentFile;
 import io.keptlog.storage.log.format.SegmentHeader;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -208,7 +209,15 @@ final class SegmentPreallocator {
         Tail tail = log.end();
         LogSegment active = tail.active();
         follow(active.space());
-        long resumeActive = extendActive(active.space(), tail.position(), demand.activeEnd);
+        long resumeActive;
+        try {
+            resumeActive = extendActive(active.space(), tail.position(), demand.activeEnd);
+        } catch (NoSuchFileException e) {
+            if (active.sealed() == null) {
+                throw e;
+            }
+            return 0; // Sealed and deleted meanwhile.
+        }
         long half = (SegmentHeader.FIRST_FRAME_POSITION + limit()) / 2;
         PreparedSegment created = null;
         long resumeNext = DONE;
@@ -218,7 +227,8 @@ final class SegmentPreallocator {
             }
         } else if (!demand.installing && (demand.nextEnd > 0 || tail.position() >= half)) {
             try {
-                created = prepareNext(demand.nextEnd);
+                created = prepareNext(
+                        demand.nextEnd, tail.position() >= half ? ALLOCATED_AHEAD_MAX_BYTES : AHEAD_MIN_BYTES);
                 if (created == null) {
                     resumeNext = demand.nextEnd > 0 ? 0 : PAUSE_NANOS;
                 }
@@ -335,8 +345,11 @@ final class SegmentPreallocator {
         return due > position ? due : position + AHEAD_MIN_BYTES / 4;
     }
 
-    /** @return the next file, or null when it needs another step */
-    private @Nullable PreparedSegment prepareNext(long wanted) throws IOException {
+    /**
+     * @param aheadBytes little when the active segment ends early, because the next one may stay as small
+     * @return the next file, or null when it needs another step
+     */
+    private @Nullable PreparedSegment prepareNext(long wanted, long aheadBytes) throws IOException {
         PreparedSegment preparing = begun;
         if (preparing == null) {
             preparing = createNext();
@@ -345,7 +358,7 @@ final class SegmentPreallocator {
         SegmentSpace space = preparing.space();
         long goal = log.spec().options().preallocateSegments()
                 ? limit()
-                : Math.min(limit(), SegmentHeader.FIRST_FRAME_POSITION + ALLOCATED_AHEAD_MAX_BYTES);
+                : Math.min(limit(), SegmentHeader.FIRST_FRAME_POSITION + aheadBytes);
         allocate(space, goal, wanted);
         if (log.zeroAhead()) {
             space.zeroTo(Math.max(goal, wanted), NEXT_STEP_BYTES);

@@ -35,7 +35,6 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -83,9 +82,12 @@ final class SegmentedLog implements PartitionLog {
         this.damage = recovered.damage();
         String reason = damage == null ? "" : damage.reason();
         List<LogSegment> opened = new ArrayList<>();
-        for (RecoveredSegment segment : recovered.segments()) {
-            opened.add(
-                    LogSegment.open(context.files(), context.mappings(), segment, damage == null && !segment.sealed()));
+        List<RecoveredSegment> found = recovered.segments();
+        for (int i = 0; i < found.size(); i++) {
+            RecoveredSegment segment = found.get(i);
+            long sealedMicros = i + 1 < found.size() ? found.get(i + 1).createdMicros() : 0;
+            opened.add(LogSegment.open(
+                    context.files(), context.mappings(), segment, sealedMicros, damage == null && !segment.sealed()));
         }
         @Nullable LogSegment last = opened.isEmpty() ? null : opened.getLast();
         long position = last == null
@@ -311,12 +313,32 @@ final class SegmentedLog implements PartitionLog {
     }
 
     @Override
-    public List<SealedSegment> sealedSegments() {
-        return state.segments().stream()
-                .map(LogSegment::sealed)
-                .filter(Objects::nonNull)
-                .map(SegmentSummary::forRetention)
+    public Segments segments() {
+        Tail last = state.end();
+        // After the end: a roll in between shows as a sealed segment, which then is not counted as the active one too.
+        List<SealedSegment> sealed = state.segments().stream()
+                .filter(segment -> segment.sealed() != null)
+                .map(LogSegment::forRetention)
                 .toList();
+        long size = last.position() - SegmentHeader.FIRST_FRAME_POSITION;
+        if (!state.open() || size == 0 || last.active().sealed() != null) {
+            return new Segments(sealed, null);
+        }
+        return new Segments(
+                sealed,
+                new ActiveSegment(
+                        last.endOffset(),
+                        size,
+                        last.active().firstAppendTimeMicros(),
+                        last.chain().lastAppendTimeMicros()));
+    }
+
+    @Override
+    public void sealActive(Deadline deadline) {
+        if (appender == null) {
+            throw state.refusal();
+        }
+        appender.sealActive(deadline);
     }
 
     @Override

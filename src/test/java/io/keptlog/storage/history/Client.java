@@ -249,11 +249,20 @@ final class Client {
 
     private void retain(PartitionLog log) {
         PartitionModel partition = model.partition(log.spec());
+        boolean all = random.nextInt(3) == 0;
+        if (all) {
+            try {
+                log.sealActive(soon());
+            } catch (KeptlogException e) {
+                explain(e, log.spec());
+            }
+        }
         List<SealedSegment> sealed = log.sealedSegments();
         if (sealed.isEmpty()) {
             return;
         }
-        long end = sealed.get(random.nextInt(sealed.size())).endOffset();
+        long end = sealed.get(all ? sealed.size() - 1 : random.nextInt(sealed.size()))
+                .endOffset();
         partition.deletionAskedEnd = Math.max(partition.deletionAskedEnd, end);
         try {
             List<SealedSegment> gone = log.deleteSegments(end, Gap.Reason.RETENTION);

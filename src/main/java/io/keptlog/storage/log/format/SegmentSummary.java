@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.log.format;
 
-import io.keptlog.storage.PartitionLog.SealedSegment;
 import io.keptlog.storage.frame.FrameChain;
 
 /**
@@ -25,10 +24,5 @@ public record SegmentSummary(long baseOffset, long endPosition, long firstAppend
 
     public long endOffset() {
         return end.endOffset();
-    }
-
-    public SealedSegment forRetention() {
-        return new SealedSegment(
-                baseOffset, endOffset(), endPosition - SegmentHeader.FIRST_FRAME_POSITION, end.lastAppendTimeMicros());
     }
 }

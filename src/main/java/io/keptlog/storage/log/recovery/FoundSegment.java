@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param baseOffset from its name
  * @param fault why the file is not a segment of this partition, or null
+ * @param createdMicros from its header, 0 without one
  * @param firstFrame null when there is no intact one
  */
 public record FoundSegment(
@@ -29,6 +30,7 @@ public record FoundSegment(
         long sizeBytes,
         @Nullable String fault,
         boolean unreadable,
+        long createdMicros,
         @Nullable FrameHeader firstFrame) {
     /** The fault of a segment whose header is gone, or never reached the disk. */
     static final String NO_HEADER = "has no segment header";
@@ -69,9 +71,9 @@ public record FoundSegment(
                     ? null
                     : FrameHeader.read(
                             start, SegmentHeader.BYTES, SegmentHeader.FIRST_FRAME_POSITION, spec.incarnation());
-            return new FoundSegment(base, path, size, fault, false, first);
+            return new FoundSegment(base, path, size, fault, false, header == null ? 0 : header.createdMicros(), first);
         } catch (IOException e) {
-            return new FoundSegment(base, path, 0, "cannot be read: " + e.getMessage(), true, null);
+            return new FoundSegment(base, path, 0, "cannot be read: " + e.getMessage(), true, 0, null);
         }
     }
 }

@@ -50,7 +50,7 @@ public record RecoveredLog(
                 spec,
                 State.OPEN,
                 null,
-                List.of(new RecoveredSegment(summary, paths.log(0), false, new OffsetIndex(0))),
+                List.of(new RecoveredSegment(summary, paths.log(0), 0, false, new OffsetIndex(0))),
                 0,
                 beginning,
                 EpochHistory.EMPTY,

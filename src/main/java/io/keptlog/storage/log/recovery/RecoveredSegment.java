@@ -8,10 +8,12 @@ import java.nio.file.Path;
 /**
  * One segment of a recovered log.
  *
+ * @param createdMicros from the header of its file, 0 when that is unknown
  * @param sealed whether the segment is full; only the last one may not be
  * @param index loads or rebuilds its missing part when that is first needed
  */
-public record RecoveredSegment(SegmentSummary summary, Path file, boolean sealed, OffsetIndex index) {
+public record RecoveredSegment(
+        SegmentSummary summary, Path file, long createdMicros, boolean sealed, OffsetIndex index) {
     public long baseOffset() {
         return summary.baseOffset();
     }

@@ -155,7 +155,8 @@ public final class TailCheck {
                     && (next == null
                             || next.firstFrame() == null
                             || next.firstFrame().previous() == summary.end().lastHeaderCrc())) {
-                add(new RecoveredSegment(summary, segment.file(), true, indexes.onDisk(summary)));
+                add(new RecoveredSegment(
+                        summary, segment.file(), segment.createdMicros(), true, indexes.onDisk(summary)));
             } else {
                 rebuildSealed(segment, nextBase);
             }
@@ -180,7 +181,7 @@ public final class TailCheck {
     private ScanEnd readWhole(FoundSegment segment, boolean sealed) throws IOException {
         IndexRecovery.Rebuilt read = indexes.rebuild(segment.baseOffset(), readable.isEmpty() ? null : end);
         bytesRead += read.bytesRead();
-        add(new RecoveredSegment(read.summary(), segment.file(), sealed, read.index()));
+        add(new RecoveredSegment(read.summary(), segment.file(), segment.createdMicros(), sealed, read.index()));
         return read.end();
     }
 
@@ -251,11 +252,11 @@ public final class TailCheck {
         long first = scanned.position() == SegmentHeader.FIRST_FRAME_POSITION ? 0 : tally.firstAppendTimeMicros;
         var summary = new SegmentSummary(segment.baseOffset(), scanned.position(), first, scanned.end());
         if (!sealed) {
-            add(new RecoveredSegment(summary, segment.file(), false, tally.index));
+            add(new RecoveredSegment(summary, segment.file(), segment.createdMicros(), false, tally.index));
         } else if (summary.equals(indexes.summaryOnDisk(segment.baseOffset()))) {
-            add(new RecoveredSegment(summary, segment.file(), true, indexes.onDisk(summary)));
+            add(new RecoveredSegment(summary, segment.file(), segment.createdMicros(), true, indexes.onDisk(summary)));
         } else if (startedAt == SegmentHeader.FIRST_FRAME_POSITION) {
-            add(new RecoveredSegment(summary, segment.file(), true, tally.index));
+            add(new RecoveredSegment(summary, segment.file(), segment.createdMicros(), true, tally.index));
             noteRebuilt(readable.getLast());
         } else {
             rebuildSealed(segment, scanned.end().endOffset());
