@@ -107,6 +107,17 @@ public abstract class IdempotentAppendContract extends PartitionLogContract {
     }
 
     @Test
+    void aBatchThatMustStayWholeIsRefusedWhenItsFirstMessagesAreStored() {
+        PartitionLog log = create(REPLICATED);
+        log.append(sent(0, 3).at(MessageBatch.ONLY_WHOLE), soon());
+        assertThatThrownBy(() -> log.append(sent(1, 7).at(MessageBatch.ONLY_WHOLE), soon()))
+                .isInstanceOfSatisfying(KeptlogException.class, e -> assertThat(e.details())
+                        .containsEntry("expected_sequence", BigInteger.valueOf(3)));
+        assertThat(log.append(sent(1, 7).first(2), soon()).duplicate()).isTrue();
+        assertThat(readAll(log)).isEqualTo(expected(0, 3));
+    }
+
+    @Test
     void aGapIsRefusedAndChangesNothing() {
         PartitionLog log = create(REPLICATED);
         log.append(sent(0, 3), soon());
