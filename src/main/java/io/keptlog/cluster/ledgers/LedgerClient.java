@@ -3,6 +3,7 @@ package io.keptlog.cluster.ledgers;
 
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
+import com.google.common.collect.Iterables;
 import io.keptlog.cluster.bookies.BookieLatencies;
 import io.keptlog.cluster.bookies.BookieRacks;
 import io.keptlog.cluster.bookies.BookieTls;
@@ -16,6 +17,7 @@ import io.keptlog.domain.QuorumPolicy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -37,6 +39,7 @@ import org.apache.bookkeeper.client.api.WriteHandle;
 import org.apache.bookkeeper.conf.ClientConfiguration;
 import org.apache.bookkeeper.mledger.ManagedLedgerInfo;
 import org.apache.bookkeeper.net.BookieId;
+import org.apache.bookkeeper.versioning.Versioned;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -48,6 +51,8 @@ public final class LedgerClient implements AutoCloseable {
     static final DigestType DIGEST = DigestType.CRC32C;
 
     public static final byte[] NO_PASSWORD = new byte[0];
+    /** A partition can have tens of thousands of ledgers, too many to look up one after the other. */
+    private static final int LOOKUPS_AT_ONCE = 100;
 
     private final ClientConfiguration conf = new ClientConfiguration();
     private final BookKeeper bookKeeper;
@@ -172,7 +177,7 @@ public final class LedgerClient implements AutoCloseable {
                 .withAckQuorumSize(policy.ackQuorum())
                 .withDigestType(DIGEST)
                 .withPassword(NO_PASSWORD)
-                .withCustomMetadata(Map.of("keptlog", owner))
+                .withCustomMetadata(LabellingFactory.labels(owner))
                 .execute();
     }
 
@@ -196,16 +201,20 @@ public final class LedgerClient implements AutoCloseable {
                 || cause instanceof BKException.BKNoSuchLedgerExistsException;
     }
 
-    private LedgerMetadata metadata(long ledgerId, Deadline deadline) throws ExecutionException, TimeoutException {
-        return deadline.get(bookKeeper.getLedgerManager().readLedgerMetadata(ledgerId))
-                .getValue();
+    private CompletableFuture<LedgerMetadata> lookUp(long ledgerId) {
+        return bookKeeper.getLedgerManager().readLedgerMetadata(ledgerId).thenApply(Versioned::getValue);
     }
 
     /** Null if BookKeeper does not know the ledger. */
     @Nullable
     LedgerMetadata find(long ledgerId, Deadline deadline) {
+        return find(ledgerId, lookUp(ledgerId), deadline);
+    }
+
+    private static @Nullable LedgerMetadata find(
+            long ledgerId, CompletableFuture<LedgerMetadata> lookup, Deadline deadline) {
         try {
-            return metadata(ledgerId, deadline);
+            return deadline.get(lookup);
         } catch (ExecutionException | TimeoutException e) {
             if (isMissing(e.getCause())) {
                 return null;
@@ -221,7 +230,7 @@ public final class LedgerClient implements AutoCloseable {
             return known;
         }
         try {
-            QuorumPolicy policy = policy(metadata(ledgerId, deadline));
+            QuorumPolicy policy = policy(deadline.get(lookUp(ledgerId)));
             policies.put(ledgerId, policy);
             return policy;
         } catch (ExecutionException | TimeoutException e) {
@@ -248,13 +257,17 @@ public final class LedgerClient implements AutoCloseable {
      * @param entries confirmed entries by ledger; those of other ledgers count as 0
      */
     public List<LedgerReplication> ledgers(Collection<Long> ledgerIds, Map<Long, Long> entries, Deadline deadline) {
-        return ledgerIds.stream()
-                .map(id -> ledger(id, entries.getOrDefault(id, 0L), deadline))
-                .toList();
+        var found = new ArrayList<LedgerReplication>();
+        for (List<Long> some : Iterables.partition(ledgerIds, LOOKUPS_AT_ONCE)) {
+            var lookups = new LinkedHashMap<Long, CompletableFuture<LedgerMetadata>>();
+            some.forEach(id -> lookups.put(id, lookUp(id)));
+            lookups.forEach(
+                    (id, lookup) -> found.add(ledger(id, entries.getOrDefault(id, 0L), find(id, lookup, deadline))));
+        }
+        return List.copyOf(found);
     }
 
-    private LedgerReplication ledger(long ledgerId, long entries, Deadline deadline) {
-        LedgerMetadata found = find(ledgerId, deadline);
+    private static LedgerReplication ledger(long ledgerId, long entries, @Nullable LedgerMetadata found) {
         return found == null
                 ? new LedgerReplication(ledgerId, null, entries, false, Map.of())
                 : new LedgerReplication(ledgerId, policy(found), entries, !found.isClosed(), ensembles(found));
@@ -266,14 +279,14 @@ public final class LedgerClient implements AutoCloseable {
      */
     public List<LedgerReplication> storedLedgers(String managedLedger, Deadline deadline) {
         ManagedLedgerInfo info = managedLedgers.info(managedLedger, deadline);
-        var found = new ArrayList<LedgerReplication>();
+        var counts = new TreeMap<Long, Long>();
         for (ManagedLedgerInfo.LedgerInfo one : info == null ? List.<ManagedLedgerInfo.LedgerInfo>of() : info.ledgers) {
             // The entries of the last ledger are counted when it is closed.
             long entries =
                     one.entries == null || one.entries == 0 ? confirmedEntries(one.ledgerId, deadline) : one.entries;
-            found.add(ledger(one.ledgerId, entries, deadline));
+            counts.put(one.ledgerId, entries);
         }
-        return List.copyOf(found);
+        return ledgers(counts.keySet(), counts, deadline);
     }
 
     /** As far as the bookies know; 0 if none answers. */

@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -38,6 +39,7 @@ final class LedgerReader implements AutoCloseable {
     private final OffsetLocator locator;
     private final RecentFrames recent;
     private final SharedBytes.Share unread;
+    private final Map<Long, End> ends = new ConcurrentHashMap<>();
     private volatile Tail tail;
 
     /** The bookies have nothing of the ledgers before this one. */
@@ -152,7 +154,9 @@ final class LedgerReader implements AutoCloseable {
     }
 
     void forgetBefore(long offset) {
-        locator.forgetBefore(offset, entries());
+        NavigableMap<Long, Long> ledgers = entries();
+        locator.forgetBefore(offset, ledgers);
+        ends.keySet().retainAll(ledgers.keySet());
     }
 
     /**
@@ -278,7 +282,24 @@ final class LedgerReader implements AutoCloseable {
         static final LedgerFacts UNKNOWN = new LedgerFacts(0, 0);
     }
 
-    /** @param open the ledger that takes appends; it and newer ones are not sealed */
+    /** Where a ledger ends when it has so many entries. */
+    private record End(long entries, long endOffset, long appendTimeMicros) {}
+
+    private End end(long ledgerId, long count, Deadline deadline) {
+        End known = ends.get(ledgerId);
+        if (known == null || known.entries() != count) {
+            StoredFrame last = reader.one(ledgerId, count - 1, deadline);
+            known = new End(count, last.endOffset(), last.header().appendTimeMicros());
+            ends.put(ledgerId, known);
+        }
+        return known;
+    }
+
+    /**
+     * Reads each sealed ledger only once. With thousands of them, the first calls may run out of time; the next one continues where they stopped.
+     *
+     * @param open the ledger that takes appends; it and newer ones are not sealed
+     */
     Segments segments(@Nullable Long open, Map<Long, LedgerFacts> facts) {
         Deadline deadline = deadline();
         var sealed = new ArrayList<SealedSegment>();
@@ -287,8 +308,8 @@ final class LedgerReader implements AutoCloseable {
                 entries().headMap(open == null ? Long.MAX_VALUE : open, true).entrySet()) {
             long id = ledger.getKey();
             LedgerFacts known = facts.getOrDefault(id, LedgerFacts.UNKNOWN);
-            StoredFrame last = reader.one(id, ledger.getValue() - 1, deadline);
-            long newestMicros = last.header().appendTimeMicros();
+            End last = end(id, ledger.getValue(), deadline);
+            long newestMicros = last.appendTimeMicros();
             if (open != null && id == open) {
                 active = new ActiveSegment(
                         last.endOffset(), known.sizeBytes(), locator.firstAppendMicros(id, deadline), newestMicros);

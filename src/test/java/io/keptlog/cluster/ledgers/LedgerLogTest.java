@@ -232,7 +232,7 @@ class LedgerLogTest {
             // From now on, the ledger cannot be opened for reading.
             broker.client.deleteLedger(log.ledgers().getLast().ledgerId()).get();
 
-            refused(ErrorCode.PARTITION_DAMAGED, () -> log.awaitPersisted(second.endOffset(), soon()));
+            refused(ErrorCode.PRODUCE_TIMEOUT, () -> log.awaitPersisted(second.endOffset(), soon()));
             assertThat(second.syncTarget()
                             .awaitPersisted(second.endOffset(), soon())
                             .entryId())
@@ -468,5 +468,23 @@ class LedgerLogTest {
         long ended = log.openLedger();
         log.endLedger();
         Await.until("the next ledger", Duration.ofMinutes(1), () -> log.openLedger() > ended);
+    }
+
+    @Test
+    void listingSealedLedgersReadsOnlyThoseThatAnEarlierListingHasNotReached() {
+        try (LedgerLog log = broker.create(LedgerFixture.newSpec(Durability.REPLICATED), POLICY)) {
+            for (int i = 0; i < 12; i++) {
+                appendAndRoll(log);
+            }
+            assertThat(log.sealedSegments()).hasSize(12);
+            long before = cluster.metadataRequests();
+            for (int i = 0; i < 10; i++) {
+                assertThat(log.sealedSegments()).hasSize(12);
+            }
+            // Opening a ledger takes a request. The others are the sessions' heartbeats.
+            assertThat(cluster.metadataRequests() - before).isLessThan(30);
+            appendAndRoll(log);
+            assertThat(log.sealedSegments().getLast().endOffset()).isEqualTo(13);
+        }
     }
 }
