@@ -179,8 +179,7 @@ public final class BookKeeperStore implements AutoCloseable {
             metadata.close();
             throw e instanceof KeptlogException refused
                     ? refused
-                    : ClusterErrors.unavailable(
-                            "Cannot join the cluster at " + settings.metadataUri(), new ExecutionException(e));
+                    : ClusterErrors.cannotConnect("Cannot join the cluster at " + settings.metadataUri(), e);
         }
     }
 

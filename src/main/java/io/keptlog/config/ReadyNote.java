@@ -2,6 +2,7 @@
 package io.keptlog.config;
 
 import io.keptlog.domain.DiskProbeResult;
+import io.keptlog.domain.HostPort;
 import io.keptlog.service.DiskProbeCache;
 import io.keptlog.service.RecoveryService;
 import java.net.InetAddress;
@@ -34,10 +35,18 @@ final class ReadyNote implements ApplicationListener<ApplicationReadyEvent> {
         boolean encrypted = isEncrypted(environment);
         String address = environment.getProperty("server.address", "127.0.0.1");
         LOG.info(
-                "Ready: {}://{}:{} (console; API documentation at /swagger-ui.html)",
+                "Ready: {}://{} (console; API documentation at /swagger-ui.html)",
                 encrypted ? "https" : "http",
-                address.equals("0.0.0.0") ? "127.0.0.1" : address,
-                environment.getProperty("local.server.port", environment.getProperty("server.port", "3000")));
+                new HostPort(
+                        switch (address) {
+                            case "0.0.0.0" -> "127.0.0.1";
+                            case "::", "[::]" -> "::1";
+                            default -> address;
+                        },
+                        environment.getProperty(
+                                "local.server.port",
+                                Integer.class,
+                                environment.getProperty("server.port", Integer.class, 3000))));
         logStore();
         LOG.info(
                 "Log in with an existing user. Lost the password? Stop the server and run: keptlog reset-password NAME");

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import com.google.common.collect.Lists;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ClusterView.BrokerView;
+import io.keptlog.domain.HostPort;
 import io.keptlog.domain.StatsHistory;
 import io.keptlog.domain.StatsHistory.Latency;
 import io.keptlog.domain.StatsHistory.Point;
@@ -178,16 +179,10 @@ class SystemController {
 
     /** All brokers serve all requests, so none is a leader. Iggy's clients need one: the broker that answers. */
     private static ClusterReply.Node node(int number, BrokerView broker) {
-        String address = broker.httpAddress();
-        int colon = address.lastIndexOf(':');
-        var endpoints = new ClusterReply.Endpoints(0, 0, Integer.parseInt(address.substring(colon + 1)), 0);
+        var address = HostPort.parse(broker.httpAddress());
+        var endpoints = new ClusterReply.Endpoints(0, 0, address.port(), 0);
         return new ClusterReply.Node(
-                number,
-                broker.name(),
-                address.substring(0, colon),
-                endpoints,
-                broker.self() ? "leader" : "follower",
-                "healthy");
+                number, broker.name(), address.host(), endpoints, broker.self() ? "leader" : "follower", "healthy");
     }
 
     @Operation(

@@ -237,13 +237,8 @@ final class LedgerAppender implements AddEntryCallback {
 
     /** Copies a batch into an array that is exactly its frame, with the header still empty. */
     private static MessageBatch framed(MessageBatch batch) {
+        StoredFrame.requireFits(batch);
         int length = FrameHeader.frameLength(batch.bodyLength());
-        if (length > StoredFrame.FRAME_MAX_BYTES) {
-            throw new KeptlogException(
-                    batch.count() == 1 ? ErrorCode.TOO_BIG_MESSAGE_PAYLOAD : ErrorCode.PAYLOAD_TOO_LARGE,
-                    "The batch has " + length + " bytes; a cluster stores at most " + StoredFrame.FRAME_MAX_BYTES
-                            + " in one batch.");
-        }
         var frame = new byte[length];
         System.arraycopy(batch.bytes(), batch.bodyOffset(), frame, FrameHeader.HEADER_BYTES, batch.bodyLength());
         return new MessageBatch(

@@ -3,6 +3,7 @@ package io.keptlog.cluster.ledgers;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.FrameHeader;
 import java.lang.foreign.MemorySegment;
@@ -37,6 +38,19 @@ public record StoredFrame(MemorySegment bytes, FrameHeader header, Place place) 
                             + " is not a frame of this partition.");
         }
         return new StoredFrame(bytes, header, place);
+    }
+
+    /**
+     * @throws KeptlogException PAYLOAD_TOO_LARGE, TOO_BIG_MESSAGE_PAYLOAD: the batch does not fit into an entry
+     */
+    public static void requireFits(MessageBatch batch) {
+        int length = FrameHeader.frameLength(batch.bodyLength());
+        if (length > FRAME_MAX_BYTES) {
+            throw new KeptlogException(
+                    batch.count() == 1 ? ErrorCode.TOO_BIG_MESSAGE_PAYLOAD : ErrorCode.PAYLOAD_TOO_LARGE,
+                    "The batch has " + length + " bytes; a cluster stores at most " + FRAME_MAX_BYTES
+                            + " in one batch.");
+        }
     }
 
     /** The end of this frame, which the next one continues. */

@@ -109,7 +109,7 @@ public final class ClusterMetadata implements AutoCloseable {
                             "no answer. Check that ZooKeeper runs at this address, and that TLS is set up on both sides or on neither",
                             e)
                     : e;
-            throw ClusterErrors.unavailable("Cannot connect to the metadata store " + uri, new ExecutionException(why));
+            throw ClusterErrors.cannotConnect("Cannot connect to the metadata store " + uri, why);
         }
     }
 

@@ -152,7 +152,7 @@ public final class ClusterOffsets implements OffsetStore {
                                     ? ledger
                                     : ownership.acquire(partition).offsets())
                             .awaitReplicated(end, deadline);
-                } catch (KeptlogException e) {
+                } catch (RuntimeException e) {
                     throw ClusterErrors.afterAppend(e);
                 }
             }

@@ -3,6 +3,7 @@ package io.keptlog.cluster.ownership;
 
 import io.keptlog.cluster.ledgers.LedgerSyncTarget;
 import io.keptlog.cluster.ledgers.ReadMemory;
+import io.keptlog.cluster.ledgers.StoredFrame;
 import io.keptlog.cluster.peer.PeerClient;
 import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.cluster.support.SharedBytes;
@@ -73,6 +74,8 @@ public final class ForwardingLog implements PartitionLog, LedgerSyncTarget {
 
     @Override
     public Appended append(MessageBatch batch, Deadline deadline) {
+        // gRPC would drop a very large batch on its way, and nobody could tell whether it was stored.
+        StoredFrame.requireFits(batch);
         return router.callOwner(spec, deadline, owned -> owned.log().append(batch, deadline), address -> {
             PeerClient.Stored stored = peers.append(address, spec, batch, deadline);
             persistedEnd.accumulateAndGet(stored.persistedEnd(), Math::max);
@@ -121,7 +124,7 @@ public final class ForwardingLog implements PartitionLog, LedgerSyncTarget {
                 persistedEnd.accumulateAndGet(end, Math::max);
             }
             return evidence;
-        } catch (KeptlogException e) {
+        } catch (RuntimeException e) {
             throw ClusterErrors.afterAppend(e);
         }
     }

@@ -26,12 +26,14 @@ import io.keptlog.cluster.peer.proto.OffsetAtRequest;
 import io.keptlog.cluster.peer.proto.OffsetRequest;
 import io.keptlog.cluster.peer.proto.PeerGrpc;
 import io.keptlog.cluster.peer.proto.ReadRequest;
+import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.DepthReport.KeptDepth;
 import io.keptlog.domain.Durability.Evidence;
 import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.HostPort;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.message.MessageBatch;
@@ -86,7 +88,13 @@ public final class PeerClient implements AutoCloseable {
     }
 
     private ManagedChannel open(String address) {
-        return NettyChannelBuilder.forTarget("dns:///" + address, credentials)
+        // The address is the path of a URI, where the brackets of an IPv6 address must be escaped.
+        String path = HostPort.parse(address)
+                .toString()
+                .replace("%", "%25")
+                .replace("[", "%5B")
+                .replace("]", "%5D");
+        return NettyChannelBuilder.forTarget("dns:///" + path, credentials)
                 .directExecutor()
                 // The caller retries, with the owner that the partition has by then.
                 .disableRetry()
@@ -134,7 +142,9 @@ public final class PeerClient implements AutoCloseable {
         } catch (StatusRuntimeException e) {
             KeptlogException refusal = PeerCodec.refusal(e);
             if (refusal != null) {
-                throw refusal;
+                throw write && refusal.code() == ErrorCode.INTERNAL_ERROR
+                        ? ClusterErrors.afterAppend(refusal)
+                        : refusal;
             }
             LOG.debug("A call to the broker at {} failed", address, e);
             String why = inPlainWords(e.getStatus().getCode());

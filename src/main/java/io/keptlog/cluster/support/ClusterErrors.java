@@ -110,15 +110,20 @@ public final class ClusterErrors {
      * @param failure from {@link Deadline#get}
      */
     public static KeptlogException unavailable(String what, Exception failure) {
-        Throwable cause = failure.getCause();
-        String why = cause instanceof BKException
-                        || cause instanceof ManagedLedgerException
-                        || cause == null
-                        || cause.getCause() instanceof KeeperException
-                ? inPlainWords(cause)
-                : cause.getMessage();
+        String why = inPlainWords(failure.getCause());
         return new KeptlogException(
                 ErrorCode.QUORUM_UNAVAILABLE, what + ": " + why + ".", null, RETRY_SECONDS, Map.of(), failure);
+    }
+
+    /** For the operator who starts a broker or a command, so it has the failure's own text. */
+    public static KeptlogException cannotConnect(String what, Throwable failure) {
+        return new KeptlogException(
+                ErrorCode.QUORUM_UNAVAILABLE,
+                what + ": " + failure.getMessage() + ".",
+                null,
+                RETRY_SECONDS,
+                Map.of(),
+                failure);
     }
 
     /**
