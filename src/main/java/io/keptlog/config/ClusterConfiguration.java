@@ -36,7 +36,7 @@ import org.springframework.core.env.Environment;
 public class ClusterConfiguration {
     public static final String METADATA_URI = "keptlog.cluster.metadata-uri";
 
-    private static final Set<String> EVERY_ADDRESS = Set.of("0.0.0.0", "::", "[::]");
+    private static final Set<String> EVERY_ADDRESS = Set.of("0.0.0.0", "::", "[::]", "::0", "0:0:0:0:0:0:0:0");
 
     /** {@link ServerLifecycle} closes its parts; Spring closes the connection itself after that. */
     @Bean

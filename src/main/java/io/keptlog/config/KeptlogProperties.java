@@ -6,6 +6,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.http.edge.RequestBudget;
 import io.keptlog.http.edge.TrustedProxies;
+import io.keptlog.service.UserService;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -25,9 +26,13 @@ import org.springframework.util.unit.DataSize;
  *     topics
  * @param retentionInterval how often the server looks for segments to delete
  * @param maxRequestBody largest request body; for ndjson, the longest line
+ * @param maxBodyWithoutMessages largest body of a request that sends no messages, if max-request-body allows it; parsed JSON takes ten times its
+ *     length in memory
  * @param maxBytesInFlight memory for all request bodies that are being processed; writes beyond it get 503 server_busy
  * @param maxWritesInFlightPerUser concurrent produce requests of one user; more get 429
  * @param maxConnectionsPerAddress connections from one address; more are closed at once; absent = three quarters of all connections
+ * @param maxGroupsPerTopic consumer groups of one topic; every user who may read the topic can create them, and each takes space in the catalog
+ * @param maxPermissionsPerLevel streams in the permissions of one user, and topics in each of these streams
  * @param accessLog stdout, or a directory that gets one file of JSON lines a day; absent = no access log
  * @param allowedOrigins origins of the browser pages that may call the API (CORS); empty = none
  * @param trustedProxies addresses or CIDR blocks of the reverse proxies whose X-Forwarded headers are used; empty = none
@@ -44,9 +49,12 @@ public record KeptlogProperties(
         @DefaultValue("1s") Duration flushAge,
         @DefaultValue("1m") Duration retentionInterval,
         @DefaultValue("2000000B") DataSize maxRequestBody,
+        @DefaultValue("128KB") DataSize maxBodyWithoutMessages,
         @Nullable DataSize maxBytesInFlight,
         @DefaultValue("1024") int maxWritesInFlightPerUser,
         @Nullable Integer maxConnectionsPerAddress,
+        @DefaultValue("1000") int maxGroupsPerTopic,
+        @DefaultValue("" + UserService.PERMISSIONS_PER_LEVEL_DEFAULT) int maxPermissionsPerLevel,
         @Nullable String accessLog,
         @DefaultValue List<String> allowedOrigins,
         @DefaultValue List<String> trustedProxies,
@@ -177,6 +185,14 @@ public record KeptlogProperties(
         if (isBelowOne(maxConnectionsPerAddress)) {
             throw refused("max-connections-per-address", "must be at least 1, but is " + maxConnectionsPerAddress);
         }
+        if (maxBodyWithoutMessages.toBytes() < REQUEST_BODY_MIN_BYTES) {
+            throw refused(
+                    "max-body-without-messages",
+                    "must be at least " + REQUEST_BODY_MIN_BYTES + " bytes, but is "
+                            + maxBodyWithoutMessages.toBytes());
+        }
+        requirePositive("max-groups-per-topic", maxGroupsPerTopic);
+        requirePositive("max-permissions-per-level", maxPermissionsPerLevel);
         if (accessLog != null && accessLog.isBlank()) {
             throw refused("access-log", "must be stdout or a directory, but is empty");
         }
@@ -207,6 +223,12 @@ public record KeptlogProperties(
                 : Math.min(
                         Limits.LEDGER_PENDING_DEFAULT_BYTES,
                         Runtime.getRuntime().maxMemory() / 8);
+    }
+
+    private static void requirePositive(String name, int value) {
+        if (value < 1) {
+            throw refused(name, "must be at least 1, but is " + value);
+        }
     }
 
     private static boolean isBelowOne(@Nullable Integer number) {

@@ -52,6 +52,7 @@ import io.keptlog.service.StatsService;
 import io.keptlog.service.StatsService.RequestCount;
 import io.keptlog.service.TokenService;
 import io.keptlog.service.UserService;
+import io.keptlog.service.UserService.PasswordHashing;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.PartitionLog;
@@ -99,7 +100,6 @@ import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
     ServiceMeters.class,
     OpenLogs.class,
     CatalogService.class,
-    GroupService.class,
     ProduceService.class,
     PollService.class,
     OffsetService.class,
@@ -133,20 +133,19 @@ public class ServerConfiguration {
 
     /** The HTTP edge and its users: all that a server without logs needs, as in the tests of the edge. */
     @Configuration(proxyBeanMethods = false)
-    @Import({
-        Pbkdf2Passwords.class,
-        UserService.class,
-        TokenService.class,
-        Sessions.class,
-        PasswordCheck.class,
-        Authenticator.class
-    })
+    @Import({Pbkdf2Passwords.class, TokenService.class, Sessions.class, PasswordCheck.class, Authenticator.class})
     public static class EdgeAndUsers {
         private static final String MAX_CONNECTIONS = "server.tomcat.max-connections";
 
         @Bean
         InstantSource instantSource() {
             return InstantSource.system();
+        }
+
+        @Bean
+        UserService userService(
+                Catalog catalog, PasswordHashing hashing, InstantSource clock, KeptlogProperties properties) {
+            return new UserService(catalog, hashing, clock, properties.maxPermissionsPerLevel());
         }
 
         /** By default one address may hold three quarters of all connections, so that other clients can always connect. */
@@ -157,6 +156,7 @@ public class ServerConfiguration {
             Integer perAddress = properties.maxConnectionsPerAddress();
             return new HttpSettings(
                     properties.maxRequestBody().toBytes(),
+                    properties.maxBodyWithoutMessages().toBytes(),
                     properties.bytesInFlight(),
                     properties.maxWritesInFlightPerUser(),
                     connections,
@@ -224,6 +224,11 @@ public class ServerConfiguration {
     }
 
     // Messages and offsets
+
+    @Bean
+    GroupService groupService(Catalog catalog, OffsetStore offsets, InstantSource clock, KeptlogProperties properties) {
+        return new GroupService(catalog, offsets, clock, properties.maxGroupsPerTopic());
+    }
 
     /** How long the services of messages and offsets wait for storage. They get it by type: it must stay the only Duration among the beans. */
     @Bean

@@ -20,14 +20,13 @@ import java.util.List;
  * and that of its offsets.
  */
 public final class GroupService {
-    /** Every user who may read a topic can create groups, and each group takes space in the catalog. */
-    static final int GROUPS_PER_TOPIC_MAX = 1_000;
-
     private final Catalog catalog;
     private final OffsetStore offsets;
     private final InstantSource clock;
+    private final int groupsPerTopicMax;
 
-    public GroupService(Catalog catalog, OffsetStore offsets, InstantSource clock) {
+    public GroupService(Catalog catalog, OffsetStore offsets, InstantSource clock, int groupsPerTopicMax) {
+        this.groupsPerTopicMax = groupsPerTopicMax;
         this.catalog = catalog;
         this.offsets = offsets;
         this.clock = clock;
@@ -61,10 +60,11 @@ public final class GroupService {
                         "A consumer group named '" + name + "' already exists in this topic.",
                         "name");
             }
-            if (entry.groups().size() >= GROUPS_PER_TOPIC_MAX) {
+            if (entry.groups().size() >= groupsPerTopicMax) {
                 throw new KeptlogException(
                         ErrorCode.BAD_REQUEST,
-                        "A topic can have at most " + GROUPS_PER_TOPIC_MAX + " consumer groups; delete one first.");
+                        "A topic can have at most " + groupsPerTopicMax
+                                + " consumer groups; delete one, or raise keptlog.max-groups-per-topic.");
             }
             var group = new GroupEntry(entry.nextGroupId(), Micros.now(clock), name);
             return new CatalogChange.GroupCreated(entry.streamId(), entry.id(), group);

@@ -30,15 +30,21 @@ public final class UserService {
     private static final int USERNAME_MIN_BYTES = 3;
     private static final int PASSWORD_MIN_BYTES = 3;
     /** Streams in the permissions of one user, and topics in each stream. */
-    static final int PERMISSIONS_PER_LEVEL_MAX = 1_000;
+    public static final int PERMISSIONS_PER_LEVEL_DEFAULT = 1_000;
 
     private final Catalog catalog;
     private final PasswordHashing hashing;
     private final InstantSource clock;
+    private final int permissionsPerLevelMax;
     /** Set by {@link #provided} before the copy is used. */
     private Consumer<CatalogState> check = state -> {};
 
     public UserService(Catalog catalog, PasswordHashing hashing, InstantSource clock) {
+        this(catalog, hashing, clock, PERMISSIONS_PER_LEVEL_DEFAULT);
+    }
+
+    public UserService(Catalog catalog, PasswordHashing hashing, InstantSource clock, int permissionsPerLevelMax) {
+        this.permissionsPerLevelMax = permissionsPerLevelMax;
         this.catalog = catalog;
         this.hashing = hashing;
         this.clock = clock;
@@ -52,7 +58,7 @@ public final class UserService {
      */
     public UserService provided(Consumer<CatalogState> check) {
         check.accept(catalog.state());
-        var checked = new UserService(catalog, hashing, clock);
+        var checked = new UserService(catalog, hashing, clock, permissionsPerLevelMax);
         checked.check = check;
         return checked;
     }
@@ -306,7 +312,7 @@ public final class UserService {
     }
 
     /** The permissions as they are stored: without entries that grant nothing. */
-    private static @Nullable Permissions granting(@Nullable Permissions wanted) {
+    private @Nullable Permissions granting(@Nullable Permissions wanted) {
         if (wanted == null) {
             return null;
         }
@@ -322,12 +328,12 @@ public final class UserService {
         return granting;
     }
 
-    private static void requireFew(Map<Integer, ?> named, String what, String field) {
-        if (named.size() > PERMISSIONS_PER_LEVEL_MAX) {
+    private void requireFew(Map<Integer, ?> named, String what, String field) {
+        if (named.size() > permissionsPerLevelMax) {
             throw new KeptlogException(
                     ErrorCode.BAD_REQUEST,
-                    "Permissions can name at most " + PERMISSIONS_PER_LEVEL_MAX + " " + what + "; these name "
-                            + named.size() + ". Grant a wider permission instead.",
+                    "Permissions can name at most " + permissionsPerLevelMax + " " + what + "; these name "
+                            + named.size() + ". Grant a wider permission, or raise keptlog.max-permissions-per-level.",
                     field);
         }
     }

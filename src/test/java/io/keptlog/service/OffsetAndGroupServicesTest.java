@@ -128,14 +128,14 @@ class OffsetAndGroupServicesTest {
     }
 
     @Test
-    void aTopicHasAtMostAThousandGroups() {
+    void theGroupsOfATopicAreLimited() {
         server.aTopic(1, Map.of());
-        for (int i = 0; i < GroupService.GROUPS_PER_TOPIC_MAX; i++) {
+        for (int i = 0; i < ServiceFixture.GROUPS_PER_TOPIC; i++) {
             server.groups.create(id(0), id(0), "group-" + i);
         }
         Refusal.expect(ErrorCode.BAD_REQUEST, () -> server.groups.create(id(0), id(0), "one-more"));
         server.groups.delete(id(0), id(0), id(0));
         server.groups.create(id(0), id(0), "one-more");
-        assertThat(server.groups.list(id(0), id(0))).hasSize(GroupService.GROUPS_PER_TOPIC_MAX);
+        assertThat(server.groups.list(id(0), id(0))).hasSize(ServiceFixture.GROUPS_PER_TOPIC);
     }
 }

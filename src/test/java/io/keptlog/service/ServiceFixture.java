@@ -29,6 +29,7 @@ import java.util.concurrent.atomic.AtomicReference;
 
 /** All use cases over doubles in memory, with a clock that tests turn by hand. */
 public final class ServiceFixture {
+    static final int GROUPS_PER_TOPIC = 20;
     public static final Duration TIMEOUT = Duration.ofSeconds(5);
     /** Stores passwords as they are, because hashing them is slow. */
     public static final PasswordHashing NO_HASHING = new PasswordHashing() {
@@ -60,7 +61,7 @@ public final class ServiceFixture {
     public final PollService poll =
             new PollService(catalogStore, openLogs, offsetStore, strategies, ServiceObserver.NONE, TIMEOUT);
     public final OffsetService offsets = new OffsetService(catalogStore, openLogs, offsetStore, strategies, TIMEOUT);
-    public final GroupService groups = new GroupService(catalogStore, offsetStore, clock);
+    public final GroupService groups = new GroupService(catalogStore, offsetStore, clock, GROUPS_PER_TOPIC);
     public final RetentionService retention = new RetentionService(
             catalogStore,
             openLogs,

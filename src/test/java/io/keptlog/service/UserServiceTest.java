@@ -72,7 +72,7 @@ class UserServiceTest {
 
     @Test
     void permissionsNameAtMostAThousandStreamsAndAThousandTopicsInEach() {
-        int most = UserService.PERMISSIONS_PER_LEVEL_MAX;
+        int most = UserService.PERMISSIONS_PER_LEVEL_DEFAULT;
         int id = users.create("reader", "word", true, on(times(most, stream(true, Map.of()))))
                 .id();
         users.changePermissions(id, on(Map.of(7, stream(false, times(most, POLL_TOPIC)))));
@@ -95,7 +95,7 @@ class UserServiceTest {
 
     @Test
     void aUserOfAnEarlierVersionKeepsMorePermissionsThanTheLimit() {
-        Permissions many = on(times(UserService.PERMISSIONS_PER_LEVEL_MAX + 1, stream(true, Map.of())));
+        Permissions many = on(times(UserService.PERMISSIONS_PER_LEVEL_DEFAULT + 1, stream(true, Map.of())));
         catalog.change(state -> new CatalogChange.UserCreated(
                 new UserEntry(state.nextUserId(), 0, "reader", "word", true, 0, null, many, new TreeMap<>())));
         users.update(1, "renamed", null);

@@ -133,9 +133,9 @@ final class AdmissionFilter extends HttpFilter {
         if (caller == null) {
             return Bounds.ANONYMOUS;
         }
-        return produce || settings.requestBodyBytes() <= BoundedRequest.PLAIN_BODY_MAX_BYTES
+        return produce || settings.requestBodyBytes() <= settings.plainBodyBytes()
                 ? Bounds.ofBody(settings.requestBodyBytes())
-                : Bounds.PLAIN;
+                : Bounds.ofPlainBody(settings.plainBodyBytes());
     }
 
     private static boolean hasBody(HttpServletRequest request) {

@@ -21,8 +21,6 @@ import org.jspecify.annotations.Nullable;
  * connector's timeout handles clients that stop sending altogether. Used by one thread.
  */
 final class BoundedRequest extends HttpServletRequestWrapper {
-    /** A body without messages; enough for the largest block of options. Parsed JSON takes ten times its length in memory. */
-    static final int PLAIN_BODY_MAX_BYTES = 128 << 10;
     /** A body without authentication: several times the size of a name with a password or token. */
     static final int ANONYMOUS_BODY_MAX_BYTES = 8 << 10;
     /** The whole of such a body must arrive within this time. */
@@ -61,10 +59,13 @@ final class BoundedRequest extends HttpServletRequestWrapper {
                 "Without valid credentials, a request body can have at most " + ANONYMOUS_BODY_MAX_BYTES + " bytes.");
 
         /** For bodies without messages. */
-        static final Bounds PLAIN = new Bounds(
-                PLAIN_BODY_MAX_BYTES,
-                BODY_GRACE_MILLIS,
-                "A request body without messages can have at most " + PLAIN_BODY_MAX_BYTES + " bytes.");
+        static Bounds ofPlainBody(long maxBytes) {
+            return new Bounds(
+                    maxBytes,
+                    BODY_GRACE_MILLIS,
+                    "A request body without messages can have at most " + maxBytes
+                            + " bytes (keptlog.max-body-without-messages).");
+        }
 
         static Bounds ofBody(long maxBytes) {
             return new Bounds(

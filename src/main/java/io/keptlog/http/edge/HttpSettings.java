@@ -9,6 +9,7 @@ import org.jspecify.annotations.Nullable;
  * The settings of the HTTP server; sizes in bytes.
  *
  * @param requestBodyBytes largest request body; for ndjson, largest line
+ * @param plainBodyBytes largest body without messages
  * @param inFlightBytes memory for all request bodies in progress
  * @param writesPerUser produce requests that one user may have in progress
  * @param connections maximum number of connections
@@ -20,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record HttpSettings(
         long requestBodyBytes,
+        long plainBodyBytes,
         long inFlightBytes,
         int writesPerUser,
         int connections,
