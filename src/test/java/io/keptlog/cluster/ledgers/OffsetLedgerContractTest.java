@@ -39,7 +39,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** To open the offsets again means that a new owner takes over. */
-@Tag("long")
 class OffsetLedgerContractTest extends OffsetStoreContract {
     @TempDir
     static Path directory;

@@ -17,7 +17,6 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 
-@Tag("long")
 class ForwardingLogContractTest extends IdempotentAppendContract {
     @TempDir
     static Path directory;
