@@ -56,12 +56,12 @@ public final class PeerService extends PeerGrpc.PeerImplBase {
         this.auditedCopies = auditedCopies;
     }
 
-    private static <A> void answer(StreamObserver<A> reply, Supplier<A> work) {
+    private <A> void answer(StreamObserver<A> reply, Supplier<A> work) {
         A answer;
         try {
             answer = work.get();
         } catch (KeptlogException e) {
-            reply.onError(PeerCodec.refusal(e));
+            reply.onError(PeerCodec.refusal(partitions.current(e)));
             return;
         } catch (RuntimeException e) {
             LOG.error("A request of another broker failed.", e);
@@ -109,7 +109,7 @@ public final class PeerService extends PeerGrpc.PeerImplBase {
     public void append(AppendRequest request, StreamObserver<AppendReply> reply) {
         Deadline deadline = deadline();
         answer(reply, () -> {
-            Appended appended = append(log(request.getPartition()), request, deadline);
+            Appended appended = log(request.getPartition()).append(PeerCodec.batch(request), deadline);
             return AppendReply.newBuilder()
                     .setBaseOffset(appended.baseOffset())
                     .setEndOffset(appended.endOffset())
@@ -124,14 +124,6 @@ public final class PeerService extends PeerGrpc.PeerImplBase {
     @Override
     public void appendAt(AppendRequest request, StreamObserver<AppendReply> reply) {
         append(request, reply);
-    }
-
-    private Appended append(PartitionLog log, AppendRequest request, Deadline deadline) {
-        try {
-            return log.append(PeerCodec.batch(request), deadline);
-        } catch (KeptlogException e) {
-            throw partitions.current(e);
-        }
     }
 
     @Override
@@ -183,7 +175,9 @@ public final class PeerService extends PeerGrpc.PeerImplBase {
 
     @Override
     public void sealedSegments(Partition request, StreamObserver<Segments> reply) {
-        answer(reply, () -> PeerCodec.segments(readable(request).segments()));
+        answer(
+                reply,
+                () -> PeerCodec.segments(partitions.current(readable(request).segments())));
     }
 
     @Override
@@ -244,13 +238,17 @@ public final class PeerService extends PeerGrpc.PeerImplBase {
 
     @Override
     public void ledgers(Partition request, StreamObserver<Report> reply) {
-        answer(reply, () -> PeerCodec.report(partitions.ledgers(PeerCodec.ref(request), request.getIncarnation())));
+        answer(
+                reply,
+                () -> PeerCodec.report(
+                        partitions.current(partitions.ledgers(PeerCodec.ref(request), request.getIncarnation()))));
     }
 
     @Override
     public void auditedCopies(Partition request, StreamObserver<Report> reply) {
         answer(
                 reply,
-                () -> PeerCodec.report(auditedCopies.apply(readable(request).spec())));
+                () -> PeerCodec.report(
+                        partitions.current(auditedCopies.apply(readable(request).spec()))));
     }
 }

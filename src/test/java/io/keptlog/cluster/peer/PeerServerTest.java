@@ -7,8 +7,12 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
+import static org.assertj.core.api.SoftAssertions.assertSoftly;
+import static org.mockito.AdditionalAnswers.returnsFirstArg;
 import static org.mockito.ArgumentMatchers.any;
 import static org.mockito.ArgumentMatchers.anyLong;
+import static org.mockito.ArgumentMatchers.nullable;
+import static org.mockito.Mockito.doReturn;
 import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.when;
 
@@ -17,6 +21,8 @@ import io.grpc.InsecureChannelCredentials;
 import io.grpc.InsecureServerCredentials;
 import io.grpc.TlsChannelCredentials;
 import io.grpc.TlsServerCredentials;
+import io.keptlog.cluster.ledgers.OffsetLedger;
+import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.DepthReport.KeptDepth;
 import io.keptlog.domain.ErrorCode;
@@ -24,6 +30,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.storage.PartitionLog;
 import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.TestKeys;
 import java.io.IOException;
@@ -63,6 +70,7 @@ class PeerServerTest {
     @BeforeEach
     void listen() throws IOException {
         when(partition.ref()).thenReturn(new PartitionRef(1, 1, 0));
+        when(partitions.current(any(KeptlogException.class))).then(returnsFirstArg());
         server = new PeerServer("127.0.0.1", 0, secret, InsecureServerCredentials.create());
         address = "127.0.0.1:" + server.port();
     }
@@ -142,6 +150,26 @@ class PeerServerTest {
         } finally {
             stop.countDown();
         }
+    }
+
+    @Test
+    void anOwnerWhoseLeaseEndsDuringARequestGivesNoAnswerFromMemory() {
+        var noLease = new KeptlogException(ErrorCode.NOT_PRIMARY, "no lease");
+        when(partitions.current(nullable(Object.class))).thenThrow(noLease);
+        doReturn(noLease).when(partitions).current(any(KeptlogException.class));
+        when(partitions.readableLog(any(), anyLong())).thenReturn(mock(PartitionLog.class));
+        OffsetLedger offsets = mock();
+        when(offsets.delete(any(), any())).thenThrow(new KeptlogException(ErrorCode.CONSUMER_OFFSET_NOT_FOUND, "none"));
+        when(partitions.offsets(any(), anyLong())).thenReturn(offsets);
+        start();
+
+        List<ThrowingCallable> requests = List.of(
+                () -> client.segments(address, partition, soon()),
+                () -> client.ledgers(address, partition, soon()),
+                () -> client.auditedCopies(address, partition, soon()),
+                () -> client.deleteOffset(address, partition, new ConsumerKey(ConsumerKey.Kind.CONSUMER, 1), soon()));
+        assertSoftly(softly ->
+                requests.forEach(request -> softly.assertThatThrownBy(request).hasMessageContaining("no lease")));
     }
 
     @Test
