@@ -51,6 +51,7 @@ public final class LedgerLog extends OwnedLog {
     private final ManagedLedgerImpl ledger;
     private final LedgerAppender appender;
     private final LedgerRoller roller;
+    private final LedgerListLimit listLimit;
     private final ProducerSnapshots producers;
 
     private volatile long newestRecordedLedger = -1;
@@ -66,6 +67,7 @@ public final class LedgerLog extends OwnedLog {
             ManagedLedgerImpl ledger,
             LedgerAppender appender,
             LedgerRoller roller,
+            LedgerListLimit listLimit,
             LedgerReader reader,
             ProducerSnapshots producers,
             long firstOffset,
@@ -77,6 +79,7 @@ public final class LedgerLog extends OwnedLog {
         this.ledger = ledger;
         this.appender = appender;
         this.roller = roller;
+        this.listLimit = listLimit;
         this.producers = producers;
     }
 
@@ -86,6 +89,7 @@ public final class LedgerLog extends OwnedLog {
 
     @Override
     public Appended append(MessageBatch batch, Deadline deadline) {
+        listLimit.requireRoom();
         // Refused before anything is stored. awaitPersisted checks the bookies that have stored it.
         if (spec().options().durability() == Durability.PERSISTED) {
             bookieMonitor.requireSynced(roller.ensemble());

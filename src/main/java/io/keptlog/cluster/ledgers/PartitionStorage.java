@@ -282,6 +282,10 @@ public final class PartitionStorage {
                             interceptor,
                             client,
                             spec.options().segmentSizeBytes()),
+                    new LedgerListLimit(
+                            name(spec),
+                            ledger.getLedgersInfo(),
+                            metadata.limits().valueMaxBytes()),
                     reader,
                     producers,
                     firstOffset,

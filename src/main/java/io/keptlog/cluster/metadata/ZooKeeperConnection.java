@@ -22,17 +22,16 @@ import org.slf4j.LoggerFactory;
 /**
  * A ZooKeeper client that starts a new session when one has ended, as soon as a server answers. Thread-safe.
  *
- * <p>Pulsar's client gives an attempt up after one session timeout, leaves it running, and pauses for up to a minute before the next one. This one makes a
+ * <p>The clients of Pulsar and BookKeeper give an attempt up after one session timeout but leave it running, so that an outage ends with many connections.
+ * Pulsar's also pauses for up to a minute between attempts. This one makes a
  * single attempt and waits for it, because ZooKeeper's own client tries all servers about once a second.
  */
 @SuppressWarnings("try") // ZooKeeper's close() throws InterruptedException.
-final class ZooKeeperConnection extends PulsarZooKeeperClient {
+public final class ZooKeeperConnection extends PulsarZooKeeperClient {
     private static final Logger LOG = LoggerFactory.getLogger(ZooKeeperConnection.class);
     /** Only for an attempt that cannot even begin, or that ZooKeeper refuses. */
     private static final RetryPolicy EVERY_SECOND =
             new BoundExponentialBackoffRetryPolicy(1_000, 1_000, Integer.MAX_VALUE);
-
-    private static final RetryPolicy NEVER = new BoundExponentialBackoffRetryPolicy(0, 0, 0);
 
     private final Object sessionLock = new Object();
     /** Guarded by the lock. */
@@ -43,13 +42,14 @@ final class ZooKeeperConnection extends PulsarZooKeeperClient {
     private volatile Runnable newSession = () -> {};
     private volatile boolean closing;
 
-    private ZooKeeperConnection(String servers, int sessionTimeoutMillis) throws IOException, ConfigException {
+    private ZooKeeperConnection(String servers, int sessionTimeoutMillis, RetryPolicy requests)
+            throws IOException, ConfigException {
         super(
                 servers,
                 sessionTimeoutMillis,
                 new ZooKeeperWatcherBase(sessionTimeoutMillis, false),
                 EVERY_SECOND,
-                NEVER,
+                requests,
                 NullStatsLogger.INSTANCE,
                 1,
                 0,
@@ -58,11 +58,12 @@ final class ZooKeeperConnection extends PulsarZooKeeperClient {
     }
 
     /**
+     * @param requests whether a request is sent again after a lost connection, even in a later session
      * @throws KeeperException.ConnectionLossException no server has answered within the session timeout
      */
-    static ZooKeeperConnection open(String servers, int sessionTimeoutMillis)
+    public static ZooKeeperConnection open(String servers, int sessionTimeoutMillis, RetryPolicy requests)
             throws IOException, ConfigException, KeeperException, InterruptedException {
-        var connection = new ZooKeeperConnection(servers, sessionTimeoutMillis);
+        var connection = new ZooKeeperConnection(servers, sessionTimeoutMillis, requests);
         try {
             connection.waitForConnection();
             return connection;
@@ -127,7 +128,7 @@ final class ZooKeeperConnection extends PulsarZooKeeperClient {
         }
     }
 
-    /** Deletes an ephemeral node if it belongs to the present session. The request is sent at most once, and never in a later session. */
+    /** Deletes an ephemeral node if it belongs to the present session. Unless this connection repeats requests, it is sent at most once, and never in a later session. */
     CompletableFuture<Void> deleteOwn(String path) {
         var done = new CompletableFuture<Void>();
         exists(

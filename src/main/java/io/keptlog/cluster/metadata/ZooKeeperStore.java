@@ -7,6 +7,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
+import org.apache.bookkeeper.zookeeper.BoundExponentialBackoffRetryPolicy;
+import org.apache.bookkeeper.zookeeper.RetryPolicy;
 import org.apache.pulsar.metadata.api.MetadataStoreConfig;
 import org.apache.pulsar.metadata.api.MetadataStoreException;
 import org.apache.pulsar.metadata.api.extended.SessionEvent;
@@ -21,6 +23,9 @@ import org.apache.zookeeper.common.ZKConfig;
 /** Pulsar's metadata store on a {@link ZooKeeperConnection}, and the requests that its interface lacks. Thread-safe. */
 @SuppressWarnings("try") // The interface's close() throws any exception.
 final class ZooKeeperStore extends ZKMetadataStore {
+    /** The store repeats requests itself, and {@link ZooKeeperConnection#deleteOwn} must not be repeated. */
+    private static final RetryPolicy NEVER = new BoundExponentialBackoffRetryPolicy(0, 0, 0);
+
     private static final int LISTING_MAX_BYTES = 64 << 20;
     /** A name in a listing, with its length. */
     private static final int NAME_MAX_BYTES = 64;
@@ -46,7 +51,7 @@ final class ZooKeeperStore extends ZKMetadataStore {
     static ZooKeeperStore open(String uri, MetadataStoreConfig config) throws MetadataStoreException {
         String servers = uri.startsWith(ZK_SCHEME_IDENTIFIER) ? uri.substring(ZK_SCHEME_IDENTIFIER.length()) : uri;
         try {
-            ZooKeeperConnection connection = ZooKeeperConnection.open(servers, config.getSessionTimeoutMillis());
+            ZooKeeperConnection connection = ZooKeeperConnection.open(servers, config.getSessionTimeoutMillis(), NEVER);
             try {
                 return new ZooKeeperStore(connection, servers, config);
             } catch (Exception e) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ownership;
 
+import io.keptlog.cluster.dev.FreePorts;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -15,19 +16,25 @@ import org.slf4j.LoggerFactory;
 final class LossyLink implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LossyLink.class);
 
-    private final ServerSocket listener = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
     private final Set<Socket> clients = ConcurrentHashMap.newKeySet();
     private final int serverPort;
+    private final int port = FreePorts.next();
+    private ServerSocket listener;
     private volatile BooleanSupplier losesAnswer = () -> false;
-    private volatile boolean down;
 
     LossyLink(int serverPort) throws IOException {
         this.serverPort = serverPort;
-        Thread.startVirtualThread(this::accept);
+        listener = listen();
+    }
+
+    private ServerSocket listen() throws IOException {
+        var opened = new ServerSocket(port, 50, InetAddress.getLoopbackAddress());
+        Thread.startVirtualThread(() -> accept(opened));
+        return opened;
     }
 
     String uri() {
-        return "zk:127.0.0.1:" + listener.getLocalPort();
+        return "zk:127.0.0.1:" + port;
     }
 
     /** The condition is asked before each answer. If it holds, the connection ends instead. */
@@ -35,28 +42,24 @@ final class LossyLink implements AutoCloseable {
         losesAnswer = condition;
     }
 
-    /** Ends all connections, and all new ones until {@link #restore}. */
+    /** Ends all connections, and refuses new ones until {@link #restore}. */
     void cut() throws IOException {
-        down = true;
+        listener.close();
         loseAnswerIf(() -> true);
         for (Socket client : clients) {
             client.close();
         }
     }
 
-    void restore() {
+    void restore() throws IOException {
         loseAnswerIf(() -> false);
-        down = false;
+        listener = listen();
     }
 
-    private void accept() {
+    private void accept(ServerSocket from) {
         try {
             while (true) {
-                Socket client = listener.accept();
-                if (down) {
-                    client.close();
-                    continue;
-                }
+                Socket client = from.accept();
                 var server = new Socket(InetAddress.getLoopbackAddress(), serverPort);
                 clients.add(client);
                 Thread.startVirtualThread(() -> copy(client, server, () -> false));
@@ -84,7 +87,6 @@ final class LossyLink implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        listener.close();
         cut();
     }
 }

@@ -2,6 +2,8 @@
 package io.keptlog.cluster.ownership;
 
 import static io.keptlog.cluster.LocalCluster.createTopic;
+import static io.keptlog.cluster.ledgers.LedgerFixture.append;
+import static io.keptlog.cluster.ledgers.LedgerFixture.readAll;
 import static io.keptlog.storage.TestLogs.refused;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
@@ -9,14 +11,19 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import io.keptlog.cluster.BookKeeperStore;
 import io.keptlog.cluster.LocalCluster;
 import io.keptlog.cluster.dev.LocalZooKeeper;
+import io.keptlog.cluster.ledgers.LedgerFixture;
+import io.keptlog.cluster.ledgers.LedgerLog;
 import io.keptlog.cluster.metadata.CatalogValues;
 import io.keptlog.cluster.metadata.ClusterCatalog;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.cluster.ownership.Brokers.Broker;
+import io.keptlog.domain.Durability;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.catalog.CatalogChange.StreamCreated;
+import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.system.harness.Await;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -120,6 +127,34 @@ class ZooKeeperLimitsTest {
             Await.until("unused values are deleted", Duration.ofMinutes(1), () -> leftOver.stream()
                     .noneMatch(zooKeeper::has));
             assertThat(metadata.children("/keptlog/streams")).hasSize(1);
+        }
+    }
+
+    @Test
+    void aPartitionWithAllTheLedgersItCanListTakesWritesAgainAfterRetention() throws Exception {
+        var policy = new QuorumPolicy(1, 1, 1);
+        PartitionSpec spec = LedgerFixture.newSpec(Durability.REPLICATED);
+        var stored = new ArrayList<String>();
+        try (var cluster = new LocalCluster(directory, 1);
+                LedgerFixture broker = withMaxBuffer(1_024, () -> new LedgerFixture(cluster))) {
+            broker.create(spec, policy).close();
+            // Each opening starts a ledger.
+            KeptlogException refused = catchThrowableOfType(KeptlogException.class, () -> {
+                for (int i = 0; i < 100; i++) {
+                    try (LedgerLog log = broker.reopen(spec, policy)) {
+                        append(log, "message " + i);
+                        stored.add("message " + i);
+                    }
+                }
+            });
+            assertThat(refused.code()).as(refused.reason()).isEqualTo(ErrorCode.NO_SPACE);
+            assertThat(refused.reason()).contains("ledgers", "segment_size");
+
+            try (LedgerLog log = broker.reopen(spec, policy)) {
+                assertThat(readAll(log, 0)).hasSizeGreaterThan(10).isEqualTo(stored);
+                log.deleteSegments(5, Gap.Reason.RETENTION);
+                assertThat(append(log, "more").baseOffset()).isEqualTo(stored.size());
+            }
         }
     }
 }
