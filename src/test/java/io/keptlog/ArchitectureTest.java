@@ -96,7 +96,8 @@ class ArchitectureTest {
     @Test
     void arrowsPointRight() {
         mayOnlyKnow("durability", "storage", "domain");
-        mayOnlyKnow("service", "durability", "storage", "domain");
+        mayOnlyKnow("claims", "durability", "storage", "domain");
+        mayOnlyKnow("service", "claims", "durability", "storage", "domain");
         mayOnlyKnow("access", "service", "domain");
         mayOnlyKnow("http", "service", "access", "domain");
         mayOnlyKnow("metrics", "domain");
@@ -111,7 +112,7 @@ class ArchitectureTest {
 
     @Test
     void bookKeeperStaysInTheClustersRoom() {
-        mayOnlyKnow("cluster", "storage", "domain");
+        mayOnlyKnow("cluster", "claims", "storage", "domain");
         holds(noClasses()
                 .that()
                 .resideOutsideOfPackage("io.keptlog.cluster..")

@@ -106,6 +106,12 @@ public enum ErrorCode {
     SEQUENCE_REUSED(409),
     /** The same producer has already written with a newer epoch. */
     PRODUCER_FENCED(409),
+    /** The claim has ended, or somebody else has its messages; nothing was changed. */
+    CLAIM_EXPIRED(409),
+    /** An earlier message of the same key or partition is not acknowledged; nothing was changed. */
+    ACK_OUT_OF_ORDER(409),
+    /** The id is not one of this group. */
+    CLAIM_NOT_FOUND(404),
     /** The messages would not have got the offset that the client expects; nothing was stored. The detail {@code end_offset} says which is next. */
     OFFSET_MISMATCH(412),
     /** The cursor of a read of events is damaged, or belongs to another topic or partition. */

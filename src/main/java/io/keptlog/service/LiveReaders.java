@@ -87,6 +87,31 @@ public final class LiveReaders {
         return reader;
     }
 
+    /** The place of a reader that waits in its own way. */
+    final class Admission implements AutoCloseable {
+        private final LiveReader reader;
+
+        private Admission(LiveReader reader) {
+            this.reader = reader;
+        }
+
+        boolean isStopping() {
+            return stopping;
+        }
+
+        @Override
+        public void close() {
+            reader.close();
+        }
+    }
+
+    /** @param wake runs when the server stops; check {@link Admission#isStopping} before each wait */
+    Admission admit(int userId, Runnable wake) {
+        LiveReader reader = begin(userId);
+        reader.alsoWake = wake;
+        return new Admission(reader);
+    }
+
     private void left(int userId) {
         byUser.computeIfPresent(userId, (id, count) -> count == 1 ? null : count - 1);
         readers.decrementAndGet();
@@ -174,6 +199,7 @@ public final class LiveReaders {
         private final Runnable wake = this::wake;
         private final Semaphore wakes = new Semaphore(0);
         private @Nullable TailWatch watch;
+        private volatile Runnable alsoWake = () -> {};
 
         LiveReader(int userId) {
             this.userId = userId;
@@ -203,6 +229,7 @@ public final class LiveReaders {
 
         void wake() {
             wakes.release();
+            alsoWake.run();
         }
 
         private void unwatch() {

@@ -8,6 +8,7 @@ import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.CatalogState.Tombstone;
 import io.keptlog.domain.catalog.StreamEntry;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.catalog.UserEntry;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -88,6 +89,7 @@ public final class CatalogJson {
         @JsonSubTypes.Type(value = CatalogChange.PartitionsAdded.class, name = "partitions_added"),
         @JsonSubTypes.Type(value = CatalogChange.PartitionsRemoved.class, name = "partitions_removed"),
         @JsonSubTypes.Type(value = CatalogChange.GroupCreated.class, name = "group_created"),
+        @JsonSubTypes.Type(value = CatalogChange.GroupUpdated.class, name = "group_updated"),
         @JsonSubTypes.Type(value = CatalogChange.GroupDeleted.class, name = "group_deleted"),
         @JsonSubTypes.Type(value = CatalogChange.UserCreated.class, name = "user_created"),
         @JsonSubTypes.Type(value = CatalogChange.UserUpdated.class, name = "user_updated"),
@@ -112,6 +114,7 @@ public final class CatalogJson {
                 .enable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
                 .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
                 .addMixIn(CatalogChange.class, CatalogTypes.class)
+                .addMixIn(GroupEntry.class, StoredGroup.Converted.class)
                 .build();
 
         private Mapper() {}

@@ -17,6 +17,7 @@ import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions.Compression;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.catalog.UserEntry.TokenEntry;
+import io.keptlog.domain.claims.GroupOptions;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -68,6 +69,8 @@ class CatalogJsonTest {
                 new CatalogChange.PartitionsAdded(0, 0, List.of(new PartitionEntry(2, 9, 5))),
                 new CatalogChange.PartitionsRemoved(0, 0, 1),
                 new CatalogChange.GroupCreated(0, 0, new GroupEntry(0, 7, "g")),
+                new CatalogChange.GroupUpdated(
+                        0, 0, new GroupEntry(0, 7, "g", GroupOptions.DEFAULT.pausedBecause("why"), true)),
                 new CatalogChange.TopicsPurged(0, Map.of(0, partitions)),
                 new CatalogChange.UserCreated(new UserEntry(0, 2, "root", "h", true, 0, null, null, new TreeMap<>())),
                 new CatalogChange.UserCreated(USER),
@@ -94,6 +97,12 @@ class CatalogJsonTest {
     @MethodSource("eachChange")
     void aChangeComesBackAsItWas(CatalogChange change) {
         assertThat(CatalogJson.decode(CatalogJson.encode(change))).isEqualTo(change);
+    }
+
+    @Test
+    void aGroupWithoutOptionsAndClaimsIsStoredAsEarlierBrokersReadIt() {
+        assertThat(new String(CatalogJson.Mapper.write(new GroupEntry(3, 7, "g")), UTF_8))
+                .isEqualTo("{\"createdAtMicros\":7,\"id\":3,\"name\":\"g\"}");
     }
 
     @Test

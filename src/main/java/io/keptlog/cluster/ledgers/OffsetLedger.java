@@ -12,18 +12,17 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.QuorumPolicy;
-import io.keptlog.storage.ConsumerNameWords;
+import io.keptlog.storage.ClaimLog;
+import io.keptlog.storage.ClaimRecord;
+import io.keptlog.storage.ClaimRecords;
 import io.keptlog.storage.OffsetStore.ConsumerOffset;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
@@ -39,7 +38,7 @@ import org.apache.bookkeeper.net.BookieId;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The consumer offsets of one partition: a map in memory, and a ledger with a snapshot and all changes since. A value in the metadata store names the ledger. Each
+ * The consumer offsets of one partition, with the claims of its groups: a map in memory, and a ledger with a snapshot and all changes since. A value in the metadata store names the ledger. Each
  * opening, and each change after {@value #ENTRIES_MAX} entries, writes a snapshot to a new ledger, switches the name by compare-and-set and deletes the old
  * ledger. A former owner's ledger is fenced before it is read. There is no ledger before the first write. Thread-safe.
  *
@@ -47,6 +46,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     private static final int ENTRIES_MAX = 20_000;
+    /** Records of claims can be large, and the next owner reads them all. */
+    private static final int BYTES_MAX = 32 << 20;
+
     private static final int ENTRIES_PER_READ = 500;
     private static final int OPEN_WAIT_MILLIS = 20_000;
 
@@ -62,6 +64,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
 
     // Guarded by the lock.
     private final Map<ConsumerKey, ConsumerOffset> offsets = new HashMap<>();
+    private final Map<ConsumerKey, ClaimRecords> claims = new HashMap<>();
     /** The number of each consumer's last change, until it is confirmed. */
     private final Map<ConsumerKey, Long> unconfirmed = new HashMap<>();
 
@@ -70,6 +73,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     private long confirmed;
     private long newest;
     private long entries;
+    private long bytes;
     private long lastEntryId = -1;
     private boolean broken;
     private boolean closing;
@@ -143,7 +147,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
                 long to = Math.min(last, at + ENTRIES_PER_READ - 1);
                 try (LedgerEntries read = deadline.get(handle.readAsync(at, to))) {
                     for (LedgerEntry entry : read) {
-                        OffsetRecord.apply(entry.getEntryBytes(), offsets);
+                        OffsetEntry.apply(entry.getEntryBytes(), offsets, claims);
                     }
                 }
             }
@@ -171,9 +175,10 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     private void startLedger() {
         var deadline = Deadline.inMillis(OPEN_WAIT_MILLIS);
         WriteHandle fresh;
+        long snapshotEnd;
         try {
             fresh = deadline.get(client.createLedger(policy, path.getBytes(StandardCharsets.UTF_8)));
-            deadline.get(fresh.appendAsync(OffsetRecord.snapshot(offsets.values())));
+            snapshotEnd = deadline.get(appendSnapshot(fresh));
         } catch (ExecutionException | TimeoutException e) {
             throw ClusterErrors.unavailable("No ledger can be created for the consumer offsets", e);
         }
@@ -189,11 +194,23 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
         // The snapshot includes every write before it, whether or not that was answered.
         confirmed = newest;
         entries = 1;
-        lastEntryId = 0;
+        bytes = 0;
+        lastEntryId = snapshotEnd;
         if (former != null) {
             // A crash before this leaves a small ledger that nothing refers to.
             var ignored = client.deleteLedger(former.ledgerId());
         }
+    }
+
+    /** BookKeeper confirms entries in their order, so the last one stands for all. */
+    private CompletableFuture<Long> appendSnapshot(WriteHandle to) {
+        CompletableFuture<Long> last = to.appendAsync(OffsetEntry.snapshot(offsets.values()));
+        for (Map.Entry<ConsumerKey, ClaimRecords> group : claims.entrySet()) {
+            for (ClaimRecord record : group.getValue().list()) {
+                last = to.appendAsync(OffsetEntry.claims(group.getKey(), record));
+            }
+        }
+        return last;
     }
 
     /** Returns null if another broker has moved it meanwhile. */
@@ -262,8 +279,9 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
             }
             boolean nameStored = before != null && before.consumer().name() != null;
             ConsumerOffset now = new ConsumerOffset(consumer, offset).replacing(before);
-            long number = append(OffsetRecord.store(nameStored ? consumer.named(null) : consumer, offset));
+            long number = append(OffsetEntry.store(nameStored ? consumer.named(null) : consumer, offset));
             offsets.put(consumer, now);
+            claims.remove(consumer);
             unconfirmed.put(consumer, number);
             return number;
         });
@@ -275,16 +293,53 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     public long delete(ConsumerKey consumer, Deadline deadline) {
         return locked(() -> {
             requireTime(deadline);
-            if (!offsets.containsKey(consumer)) {
+            if (!offsets.containsKey(consumer) && !claims.containsKey(consumer)) {
                 throw new KeptlogException(
                         ErrorCode.CONSUMER_OFFSET_NOT_FOUND,
                         "This consumer has no stored offset in this partition.",
                         "consumer_id");
             }
-            long number = append(OffsetRecord.delete(consumer));
+            long number = append(OffsetEntry.delete(consumer));
             offsets.remove(consumer);
+            claims.remove(consumer);
             unconfirmed.put(consumer, number);
             return number;
+        });
+    }
+
+    public ClaimLog claims(int groupId) {
+        return new LedgerClaimLog(this, new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, groupId));
+    }
+
+    ClaimLog.Position position(ConsumerKey group) {
+        return locked(() -> {
+            ClaimRecords records = claims.get(group);
+            ConsumerOffset stored = offsets.get(group);
+            return new ClaimLog.Position(
+                    records == null ? 0 : records.last().number(),
+                    stored == null ? ClaimRecord.NO_OFFSET : stored.offset());
+        });
+    }
+
+    ClaimLog.Replay replay(ConsumerKey group) {
+        return locked(() -> {
+            ClaimRecords records = claims.get(group);
+            return new ClaimLog.Replay(position(group), records == null ? List.of() : records.list(), newest);
+        });
+    }
+
+    /** See {@link ClaimLog#append}. */
+    OptionalLong append(ConsumerKey group, ClaimLog.Position after, List<ClaimRecord> records, Deadline deadline) {
+        return locked(() -> {
+            requireTime(deadline);
+            if (!position(group).equals(after)) {
+                return OptionalLong.empty();
+            }
+            for (ClaimRecord record : records) {
+                unconfirmed.put(group, append(OffsetEntry.claims(group, record)));
+                OffsetEntry.applyClaims(group, record, offsets, claims);
+            }
+            return OptionalLong.of(newest);
         });
     }
 
@@ -302,13 +357,14 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
         if (broken) {
             throw ClusterErrors.unavailable("The consumer offsets are recovering from a failed write.");
         }
-        if (ledger == null || entries >= ENTRIES_MAX) {
+        if (ledger == null || entries >= ENTRIES_MAX || bytes >= BYTES_MAX) {
             startLedger();
         }
         WriteHandle to = Objects.requireNonNull(ledger);
         long number = numbers.incrementAndGet();
         newest = number;
         entries++;
+        bytes += record.length;
         var ignored = to.appendAsync(record).whenComplete((entryId, failure) -> answered(to, number, entryId, failure));
         return number;
     }
@@ -391,102 +447,6 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
             }
         } finally {
             lock.unlock();
-        }
-    }
-
-    /**
-     * An entry of the ledger, little-endian: records that are applied one after the other.
-     *
-     * <pre>
-     *  0  u8   1 store, 2 delete, 3 delete all (the first record of a snapshot)
-     *  1  u8   0 consumer, 1 consumer group
-     *  2  u32  ID of the consumer or group
-     *  6  u64  offset (0 for 2 and 3)
-     * </pre>
-     *
-     * A consumer's name is in records before the one that stores its offset: see {@link ConsumerNameWords}. There is no checksum, because BookKeeper has its own for every entry.
-     */
-    private static final class OffsetRecord {
-        private static final int LENGTH_BYTES = 14;
-        private static final byte STORE = 1;
-        private static final byte DELETE = 2;
-        private static final byte CLEAR = 3;
-        private static final ConsumerKey NOBODY = new ConsumerKey(ConsumerKey.Kind.CONSUMER, 0);
-
-        private OffsetRecord() {}
-
-        static byte[] store(ConsumerKey consumer, long offset) {
-            var entry = new byte[records(consumer) * LENGTH_BYTES];
-            putStore(littleEndian(entry), consumer, offset);
-            return entry;
-        }
-
-        static byte[] delete(ConsumerKey consumer) {
-            var entry = new byte[LENGTH_BYTES];
-            put(littleEndian(entry), DELETE, consumer, 0);
-            return entry;
-        }
-
-        static byte[] snapshot(Collection<ConsumerOffset> offsets) {
-            int records =
-                    1 + offsets.stream().mapToInt(o -> records(o.consumer())).sum();
-            var entry = new byte[records * LENGTH_BYTES];
-            ByteBuffer bytes = littleEndian(entry);
-            put(bytes, CLEAR, NOBODY, 0);
-            offsets.forEach(o -> putStore(bytes, o.consumer(), o.offset()));
-            return entry;
-        }
-
-        private static ByteBuffer littleEndian(byte[] entry) {
-            return ByteBuffer.wrap(entry).order(ByteOrder.LITTLE_ENDIAN);
-        }
-
-        private static int records(ConsumerKey consumer) {
-            return 1 + ConsumerNameWords.of(consumer.name()).length;
-        }
-
-        private static void putStore(ByteBuffer bytes, ConsumerKey consumer, long offset) {
-            for (long word : ConsumerNameWords.of(consumer.name())) {
-                put(bytes, DELETE, consumer, word);
-            }
-            put(bytes, STORE, consumer, offset);
-        }
-
-        private static void put(ByteBuffer bytes, byte type, ConsumerKey consumer, long offset) {
-            bytes.put(type)
-                    .put((byte) (consumer.kind() == ConsumerKey.Kind.CONSUMER ? 0 : 1))
-                    .putInt(consumer.id())
-                    .putLong(offset);
-        }
-
-        /**
-         * @throws IllegalStateException this is not an entry of an offset ledger
-         */
-        static void apply(byte[] entry, Map<ConsumerKey, ConsumerOffset> offsets) {
-            ByteBuffer bytes = ByteBuffer.wrap(entry).order(ByteOrder.LITTLE_ENDIAN);
-            if (entry.length % LENGTH_BYTES != 0) {
-                throw new IllegalStateException("an entry of consumer offsets has " + entry.length + " bytes");
-            }
-            var name = new ArrayList<Long>();
-            while (bytes.hasRemaining()) {
-                byte type = bytes.get();
-                var kind = bytes.get() == 0 ? ConsumerKey.Kind.CONSUMER : ConsumerKey.Kind.CONSUMER_GROUP;
-                int id = bytes.getInt();
-                long offset = bytes.getLong();
-                if (type == DELETE && offset != 0) {
-                    name.add(offset);
-                    continue;
-                }
-                var consumer = new ConsumerKey(kind, id, ConsumerNameWords.name(name));
-                name.clear();
-                switch (type) {
-                    case STORE -> offsets.merge(
-                            consumer, new ConsumerOffset(consumer, offset), (before, now) -> now.replacing(before));
-                    case DELETE -> offsets.remove(consumer);
-                    case CLEAR -> offsets.clear();
-                    default -> throw new IllegalStateException("a record of consumer offsets has type " + type);
-                }
-            }
         }
     }
 }

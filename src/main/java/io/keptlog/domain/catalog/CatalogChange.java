@@ -45,6 +45,8 @@ public sealed interface CatalogChange {
 
     record GroupCreated(int streamId, int topicId, GroupEntry group) implements CatalogChange {}
 
+    record GroupUpdated(int streamId, int topicId, GroupEntry group) implements CatalogChange {}
+
     record GroupDeleted(int streamId, int topicId, int groupId) implements CatalogChange {}
 
     record UserCreated(UserEntry user) implements CatalogChange {}

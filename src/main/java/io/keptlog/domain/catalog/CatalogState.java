@@ -131,6 +131,8 @@ public final class CatalogState {
             case CatalogChange.PartitionsRemoved c -> removePartitions(topic(c.streamId(), c.topicId()), c.count());
             case CatalogChange.GroupCreated c -> put(
                     topic(c.streamId(), c.topicId()).with(c.group()));
+            case CatalogChange.GroupUpdated c -> put(
+                    topic(c.streamId(), c.topicId()).with(c.group()));
             case CatalogChange.GroupDeleted c -> put(
                     topic(c.streamId(), c.topicId()).withoutGroup(c.groupId()));
             case CatalogChange.UserCreated c -> put(c.user());

@@ -6,6 +6,7 @@ import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.PartitionSpec.LogOptions;
+import io.keptlog.domain.claims.GroupOptions;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
@@ -67,7 +68,20 @@ public record TopicEntry(
         return new TopicEntry(streamId, id, createdAtMicros, name, options, partitions, nextGroupId, next);
     }
 
-    public record GroupEntry(int id, long createdAtMicros, String name) {}
+    /** @param claimed whether a worker has ever asked it for a claim: its order is then fixed, and it holds back retention in every partition */
+    public record GroupEntry(int id, long createdAtMicros, String name, GroupOptions options, boolean claimed) {
+        public GroupEntry(int id, long createdAtMicros, String name) {
+            this(id, createdAtMicros, name, GroupOptions.DEFAULT, false);
+        }
+
+        public GroupEntry with(GroupOptions newOptions) {
+            return new GroupEntry(id, createdAtMicros, name, newOptions, claimed);
+        }
+
+        public GroupEntry afterFirstClaim() {
+            return new GroupEntry(id, createdAtMicros, name, options, true);
+        }
+    }
 
     /** The current incarnation of a partition. */
     public record PartitionEntry(int id, long createdAtMicros, long incarnation) {}

@@ -9,6 +9,9 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.RecoveryReport.Action;
+import io.keptlog.storage.ClaimLog;
+import io.keptlog.storage.ClaimRecord;
+import io.keptlog.storage.ClaimRecords;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.OffsetStore.ConsumerOffset;
 import io.keptlog.storage.RecoveryReports;
@@ -25,6 +28,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.OptionalLong;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -136,7 +140,7 @@ public final class FileOffsetStore implements OffsetStore {
         Incarnation incarnation = Incarnation.of(partition);
         journal.lock.lock();
         try {
-            if (table.get(incarnation, consumer) == null) {
+            if (!table.knows(incarnation, consumer)) {
                 throw new KeptlogException(
                         ErrorCode.CONSUMER_OFFSET_NOT_FOUND,
                         "This consumer has no stored offset in this partition.",
@@ -156,7 +160,7 @@ public final class FileOffsetStore implements OffsetStore {
     public void forget(List<PartitionSpec> partitions, ConsumerKey consumer) {
         forgetRecords(partitions.stream()
                 .map(Incarnation::of)
-                .filter(incarnation -> table.get(incarnation, consumer) != null)
+                .filter(incarnation -> table.knows(incarnation, consumer))
                 .map(incarnation -> OffsetRecord.delete(incarnation, consumer))
                 .toList());
     }
@@ -193,9 +197,14 @@ public final class FileOffsetStore implements OffsetStore {
         return table.list(Incarnation.of(partition));
     }
 
+    public ClaimLog claims(PartitionSpec partition, int groupId) {
+        return new FileClaimLog(
+                journal, table, Incarnation.of(partition), new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, groupId));
+    }
+
     /**
-     * Moves offsets beyond the end of a recovered log back to its last message, or deletes them when the log is empty, and reports that. The
-     * change is on stable storage when this returns.
+     * Moves offsets beyond the end of a recovered log back to its last message, or deletes them when the log is empty, and reports that. What
+     * groups have claimed or acknowledged there is taken back as well. The change is on stable storage when this returns.
      */
     public void clamp(PartitionSpec partition, long firstOffset, long endOffset) {
         Incarnation incarnation = Incarnation.of(partition);
@@ -206,24 +215,31 @@ public final class FileOffsetStore implements OffsetStore {
             beyond = table.list(incarnation).stream()
                     .filter(o -> o.offset() >= endOffset)
                     .toList();
-            if (beyond.isEmpty()) {
-                return;
-            }
+            end = cutClaims(incarnation, endOffset);
             var records = new ArrayList<OffsetRecord>();
             for (ConsumerOffset o : beyond) {
-                records.add(
-                        endOffset > firstOffset
-                                ? OffsetRecord.store(incarnation, o.consumer(), endOffset - 1)
-                                : OffsetRecord.delete(incarnation, o.consumer()));
+                if (!table.claims(incarnation).containsKey(o.consumer())) {
+                    records.add(
+                            endOffset > firstOffset
+                                    ? OffsetRecord.store(incarnation, o.consumer(), endOffset - 1)
+                                    : OffsetRecord.delete(incarnation, o.consumer()));
+                }
                 Long before = table.takenBack(incarnation, o.consumer());
                 long seen = before == null ? o.offset() : Math.max(before, o.offset());
                 records.add(OffsetRecord.takenBack(incarnation, o.consumer(), seen));
             }
-            end = append(records);
+            if (!records.isEmpty()) {
+                end = append(records);
+            }
         } finally {
             journal.lock.unlock();
         }
-        journal.awaitPersisted(end, Deadline.inMillis(Journal.JOURNAL_SYNC_MAX_MILLIS));
+        if (end > 0) {
+            journal.awaitPersisted(end, Deadline.inMillis(Journal.JOURNAL_SYNC_MAX_MILLIS));
+        }
+        if (beyond.isEmpty()) {
+            return;
+        }
         long highest = beyond.stream().mapToLong(ConsumerOffset::offset).max().getAsLong();
         reports.add(new RecoveryReport(
                 journal.environment.clock().instant(),
@@ -238,6 +254,19 @@ public final class FileOffsetStore implements OffsetStore {
                 false,
                 null,
                 describe(beyond, endOffset > firstOffset)));
+    }
+
+    /** @return the record number to wait for; 0 if no group has touched a message beyond the end */
+    private long cutClaims(Incarnation incarnation, long endOffset) {
+        long end = 0;
+        for (Map.Entry<ConsumerKey, ClaimRecords> group :
+                table.claims(incarnation).entrySet()) {
+            ClaimRecord last = group.getValue().last();
+            if (last.end() > endOffset) {
+                end = append(List.of(OffsetRecord.claims(incarnation, group.getKey(), last.cutAt(endOffset))));
+            }
+        }
+        return end;
     }
 
     private static String describe(List<ConsumerOffset> beyond, boolean movedBack) {

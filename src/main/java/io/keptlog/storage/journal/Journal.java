@@ -236,6 +236,11 @@ public final class Journal implements SyncTarget, AutoCloseable {
         }
     }
 
+    /** The end of everything appended so far. Call with the lock held. */
+    long end() {
+        return appended;
+    }
+
     /** Throws when an append would be refused. */
     void refuseIfNotWritable() {
         if (closed) {

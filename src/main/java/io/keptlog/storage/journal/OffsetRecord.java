@@ -4,27 +4,37 @@ package io.keptlog.storage.journal;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.storage.ClaimRecord;
 import io.keptlog.storage.ConsumerNameWords;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One change of the stored offsets. A journal record, or a part of a snapshot, holds any number of them, little-endian, 34 bytes each:
  *
  * <pre>
- *  0  u8   type: 1 store, 2 delete, 3 forget all offsets of the partition, 4 taken back from this offset
+ *  0  u8   type: 1 store, 2 delete, 3 forget all offsets of the partition, 4 taken back from this offset, 5 claims
  *  1  u32  stream   5  u32  topic   9  u32  partition   13  u64  incarnation
  * 21  u8   kind: 0 consumer, 1 consumer group   22  u32  consumer
  * 26  u64  offset, 0 where the type has none
  * </pre>
  *
- * A consumer's name is in records before the one that stores its offset: see {@link ConsumerNameWords}.
+ * A consumer's name is in records before the one that stores its offset: see {@link ConsumerNameWords}. A record of claims is the last one, and
+ * the remaining bytes are its {@link ClaimRecord}.
+ *
+ * @param claims only for that type
  */
-public record OffsetRecord(Type type, Incarnation incarnation, ConsumerKey consumer, long offset) {
+public record OffsetRecord(
+        Type type, Incarnation incarnation, ConsumerKey consumer, long offset, @Nullable ClaimRecord claims) {
     public static final int BYTES = 34;
     private static final ConsumerKey NOBODY = new ConsumerKey(ConsumerKey.Kind.CONSUMER, 0);
+
+    public OffsetRecord(Type type, Incarnation incarnation, ConsumerKey consumer, long offset) {
+        this(type, incarnation, consumer, offset, null);
+    }
 
     /** The kind of change. */
     public enum Type {
@@ -32,7 +42,9 @@ public record OffsetRecord(Type type, Incarnation incarnation, ConsumerKey consu
         DELETE,
         FORGET,
         /** Follows the record that lowers or deletes the offset. A later store or delete cancels it. */
-        TAKEN_BACK
+        TAKEN_BACK,
+        /** Sets a group's offset and adds to its claims, which a store or a delete ends. */
+        CLAIMS
     }
 
     /** One incarnation of a partition. */
@@ -55,18 +67,27 @@ public record OffsetRecord(Type type, Incarnation incarnation, ConsumerKey consu
         return new OffsetRecord(Type.TAKEN_BACK, incarnation, consumer, offset);
     }
 
+    public static OffsetRecord claims(Incarnation incarnation, ConsumerKey group, ClaimRecord claims) {
+        return new OffsetRecord(Type.CLAIMS, incarnation, group, claims.offset(), claims);
+    }
+
     public static OffsetRecord forget(Incarnation incarnation) {
         return new OffsetRecord(Type.FORGET, incarnation, NOBODY, 0);
     }
 
     public static byte[] encode(List<OffsetRecord> records) {
-        int count = records.stream().mapToInt(r -> 1 + r.nameWords().length).sum();
-        ByteBuffer bytes = ByteBuffer.allocate(count * BYTES).order(ByteOrder.LITTLE_ENDIAN);
+        int length = records.stream()
+                .mapToInt(r -> (1 + r.nameWords().length) * BYTES + (r.claims == null ? 0 : r.claims.size()))
+                .sum();
+        ByteBuffer bytes = ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
         for (OffsetRecord r : records) {
             for (long word : r.nameWords()) {
                 r.put(bytes, Type.DELETE, word);
             }
             r.put(bytes, r.type, r.offset);
+            if (r.claims != null && r.claims.write(bytes).hasRemaining()) {
+                throw new IllegalArgumentException("a record of claims must be the last one");
+            }
         }
         return bytes.array();
     }
@@ -82,6 +103,7 @@ public record OffsetRecord(Type type, Incarnation incarnation, ConsumerKey consu
                     case DELETE -> 2;
                     case FORGET -> 3;
                     case TAKEN_BACK -> 4;
+                    case CLAIMS -> 5;
                 };
         PartitionRef ref = incarnation.ref;
         bytes.put(code).putInt(ref.streamId()).putInt(ref.topicId()).putInt(ref.partitionId());
@@ -94,19 +116,20 @@ public record OffsetRecord(Type type, Incarnation incarnation, ConsumerKey consu
      * @throws IllegalArgumentException these are not offset records
      */
     public static List<OffsetRecord> decode(byte[] bytes) {
-        if (bytes.length % BYTES != 0) {
-            throw new IllegalArgumentException(bytes.length + " bytes are not a multiple of " + BYTES);
-        }
         ByteBuffer b = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
-        var records = new ArrayList<OffsetRecord>(bytes.length / BYTES);
+        var records = new ArrayList<OffsetRecord>();
         var name = new ArrayList<Long>();
         while (b.hasRemaining()) {
+            if (b.remaining() < BYTES) {
+                throw new IllegalArgumentException(bytes.length + " bytes are not a multiple of " + BYTES);
+            }
             Type type =
                     switch (b.get()) {
                         case 1 -> Type.STORE;
                         case 2 -> Type.DELETE;
                         case 3 -> Type.FORGET;
                         case 4 -> Type.TAKEN_BACK;
+                        case 5 -> Type.CLAIMS;
                         default -> throw new IllegalArgumentException("unknown type of offset record");
                     };
             var incarnation = new Incarnation(new PartitionRef(b.getInt(), b.getInt(), b.getInt()), b.getLong());
@@ -117,7 +140,8 @@ public record OffsetRecord(Type type, Incarnation incarnation, ConsumerKey consu
                 name.add(offset);
             } else {
                 var consumer = new ConsumerKey(kind, id, ConsumerNameWords.name(name));
-                records.add(new OffsetRecord(type, incarnation, consumer, offset));
+                records.add(new OffsetRecord(
+                        type, incarnation, consumer, offset, type == Type.CLAIMS ? ClaimRecord.read(b) : null));
                 name.clear();
             }
         }

@@ -5,11 +5,14 @@ import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
+import io.keptlog.storage.ClaimRecord;
+import io.keptlog.storage.ClaimRecords;
 import io.keptlog.storage.OffsetStore.ConsumerOffset;
 import io.keptlog.storage.journal.OffsetRecord.Incarnation;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Gatherers;
@@ -25,9 +28,14 @@ final class OffsetTable {
     /** For each character of the consumer's name, which is also stored in each snapshot. */
     private static final int CONSUMER_NAME_CHAR_BYTES = 5;
 
+    /** For the records of an idle group. Those of a working group count towards the memory for claims. */
+    private static final int CLAIMS_BYTES = 300;
+
     private final Map<Incarnation, Map<ConsumerKey, ConsumerOffset>> stored = new ConcurrentHashMap<>();
     /** Offsets lowered by a recovery, with their values before it. */
     private final Map<Incarnation, Map<ConsumerKey, Long>> takenBack = new ConcurrentHashMap<>();
+
+    private final Map<Incarnation, Map<ConsumerKey, ClaimRecords>> claims = new ConcurrentHashMap<>();
 
     private final AtomicLong usedBytes = new AtomicLong();
     private final long maxBytes;
@@ -52,6 +60,36 @@ final class OffsetTable {
     @Nullable
     Long takenBack(Incarnation incarnation, ConsumerKey consumer) {
         return takenBack.getOrDefault(incarnation, Map.of()).get(consumer);
+    }
+
+    /** The groups that have claims in this partition. */
+    Map<ConsumerKey, ClaimRecords> claims(Incarnation incarnation) {
+        return claims.getOrDefault(incarnation, Map.of());
+    }
+
+    /** Whether the consumer has an offset or claims. */
+    boolean knows(Incarnation incarnation, ConsumerKey consumer) {
+        return get(incarnation, consumer) != null || claims(incarnation).containsKey(consumer);
+    }
+
+    private void endClaims(OffsetRecord record) {
+        Map<ConsumerKey, ClaimRecords> groups = claims.get(record.incarnation());
+        if (groups != null && groups.remove(record.consumer()) != null) {
+            usedBytes.addAndGet(-CLAIMS_BYTES);
+        }
+    }
+
+    /** Returns false if the record is here already. */
+    private boolean addClaims(OffsetRecord record) {
+        ClaimRecord added = Objects.requireNonNull(record.claims());
+        ClaimRecords before = claims.computeIfAbsent(record.incarnation(), incarnation -> new ConcurrentHashMap<>())
+                .get(record.consumer());
+        if (before != null) {
+            return before.add(added);
+        }
+        claims(record.incarnation()).put(record.consumer(), new ClaimRecords(added));
+        usedBytes.addAndGet(CLAIMS_BYTES);
+        return true;
     }
 
     private void endTakenBack(OffsetRecord record) {
@@ -93,26 +131,26 @@ final class OffsetTable {
     }
 
     boolean knows(Incarnation incarnation) {
-        return stored.containsKey(incarnation);
+        return stored.containsKey(incarnation) || claims.containsKey(incarnation);
     }
 
     void apply(OffsetRecord record) {
         switch (record.type()) {
             case STORE -> {
-                endTakenBack(record);
-                Map<ConsumerKey, ConsumerOffset> offsets =
-                        stored.computeIfAbsent(record.incarnation(), incarnation -> new ConcurrentHashMap<>());
-                ConsumerOffset before = offsets.get(record.consumer());
-                ConsumerOffset now = new ConsumerOffset(record.consumer(), record.offset()).replacing(before);
-                offsets.put(record.consumer(), now);
-                usedBytes.addAndGet(bytes(now) - (before == null ? 0 : bytes(before)));
+                endClaims(record);
+                put(record);
             }
             case DELETE -> {
-                endTakenBack(record);
-                Map<ConsumerKey, ConsumerOffset> offsets = stored.get(record.incarnation());
-                ConsumerOffset before = offsets == null ? null : offsets.remove(record.consumer());
-                if (before != null) {
-                    usedBytes.addAndGet(-bytes(before));
+                endClaims(record);
+                remove(record);
+            }
+            case CLAIMS -> {
+                if (addClaims(record)) {
+                    if (record.offset() == ClaimRecord.NO_OFFSET) {
+                        remove(record);
+                    } else {
+                        put(record);
+                    }
                 }
             }
             case TAKEN_BACK -> takenBack
@@ -120,6 +158,9 @@ final class OffsetTable {
                     .put(record.consumer(), record.offset());
             case FORGET -> {
                 takenBack.remove(record.incarnation());
+                usedBytes.addAndGet(
+                        (long) -CLAIMS_BYTES * claims(record.incarnation()).size());
+                claims.remove(record.incarnation());
                 Map<ConsumerKey, ConsumerOffset> offsets = stored.remove(record.incarnation());
                 if (offsets != null) {
                     usedBytes.addAndGet(-offsets.values().stream()
@@ -127,6 +168,25 @@ final class OffsetTable {
                             .sum());
                 }
             }
+        }
+    }
+
+    private void put(OffsetRecord record) {
+        endTakenBack(record);
+        Map<ConsumerKey, ConsumerOffset> offsets =
+                stored.computeIfAbsent(record.incarnation(), incarnation -> new ConcurrentHashMap<>());
+        ConsumerOffset before = offsets.get(record.consumer());
+        ConsumerOffset now = new ConsumerOffset(record.consumer(), record.offset()).replacing(before);
+        offsets.put(record.consumer(), now);
+        usedBytes.addAndGet(bytes(now) - (before == null ? 0 : bytes(before)));
+    }
+
+    private void remove(OffsetRecord record) {
+        endTakenBack(record);
+        Map<ConsumerKey, ConsumerOffset> offsets = stored.get(record.incarnation());
+        ConsumerOffset before = offsets == null ? null : offsets.remove(record.consumer());
+        if (before != null) {
+            usedBytes.addAndGet(-bytes(before));
         }
     }
 
@@ -138,8 +198,17 @@ final class OffsetTable {
         Stream<OffsetRecord> before = takenBack.entrySet().stream()
                 .flatMap(partition -> partition.getValue().entrySet().stream()
                         .map(o -> OffsetRecord.takenBack(partition.getKey(), o.getKey(), o.getValue())));
-        return Stream.concat(offsets, before)
-                .gather(Gatherers.windowFixed(Journal.JOURNAL_SNAPSHOT_PART_BYTES / OffsetRecord.BYTES))
+        Stream<byte[]> ofClaims = claims.entrySet().stream()
+                .flatMap(partition -> partition.getValue().entrySet().stream()
+                        .flatMap(group -> group.getValue().list().stream()
+                                .map(one -> OffsetRecord.claims(partition.getKey(), group.getKey(), one))))
+                .map(record -> OffsetRecord.encode(List.of(record)));
+        // In this order, because an offset ends claims, and both end what was taken back.
+        return Stream.concat(inParts(offsets), Stream.concat(ofClaims, inParts(before)));
+    }
+
+    private static Stream<byte[]> inParts(Stream<OffsetRecord> records) {
+        return records.gather(Gatherers.windowFixed(Journal.JOURNAL_SNAPSHOT_PART_BYTES / OffsetRecord.BYTES))
                 .map(OffsetRecord::encode);
     }
 }

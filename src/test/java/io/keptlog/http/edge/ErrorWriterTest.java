@@ -38,10 +38,12 @@ class ErrorWriterTest {
             404: 20 resource_not_found, 100 client_not_found, 1009 stream_id_not_found, 2010 topic_id_not_found
             404: 3007 partition_not_found, 3021 consumer_offset_not_found, 4000 segment_not_found, 404 not_found
             404: 5000 consumer_group_id_not_found, 5003 consumer_group_name_not_found
+            404: 404 claim_not_found
             405: 405 method_not_allowed
             406: 406 not_acceptable
             408: 408 request_timeout
             409: 409 sequence_gap, 409 sequence_reused, 409 producer_fenced
+            409: 409 claim_expired, 409 ack_out_of_order
             412: 412 precondition_failed, 412 offset_mismatch
             400: 400 invalid_cursor
             422: 422 idempotency_key_reused

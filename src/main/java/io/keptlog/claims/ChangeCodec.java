@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.CodedOutputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * The body of a {@link io.keptlog.storage.ClaimRecord}: the time in milliseconds since the epoch, then changes, each after its type. Numbers are
+ * varints and texts have their length before them, as in Protocol Buffers. Offsets are the number of runs, then for each run its distance from the
+ * previous end and its length. An empty body has no changes.
+ *
+ * <pre>
+ * 1 finished  offsets
+ * 2 marked    offsets, phase (0 waiting, 1 claimed, 2 dead), deliveries, alone, claim (4 bytes), pause, reason
+ * 3 claim     token (8 bytes), user, lease, offsets, released offsets, open
+ * 4 ended     token (8 bytes)
+ * 5 guard     lease, boot id
+ * 6 counts    dead letters, of these in a row, lost messages
+ * 7 released  token (8 bytes), offsets
+ * </pre>
+ */
+final class ChangeCodec {
+    private static final int FINISHED = 1;
+    private static final int MARKED = 2;
+    private static final int CLAIM = 3;
+    private static final int ENDED = 4;
+    private static final int GUARD = 5;
+    private static final int COUNTS = 6;
+    private static final int RELEASED = 7;
+    private static final List<Message.Phase> PHASES =
+            List.of(Message.Phase.WAITING, Message.Phase.CLAIMED, Message.Phase.DEAD);
+    private static final int BUFFER_BYTES = 128;
+
+    private ChangeCodec() {}
+
+    record Body(long wallMillis, List<Change> changes) {}
+
+    /** Returns at least one body, and begins a new one after each change that reaches {@code partBytes}. */
+    static List<byte[]> encode(long wallMillis, List<Change> changes, int partBytes) {
+        var parts = new ArrayList<byte[]>();
+        int next = 0;
+        try {
+            do {
+                var bytes = new ByteArrayOutputStream(BUFFER_BYTES);
+                var out = CodedOutputStream.newInstance(bytes, BUFFER_BYTES);
+                out.writeUInt64NoTag(wallMillis);
+                while (next < changes.size() && out.getTotalBytesWritten() < partBytes) {
+                    write(out, changes.get(next++));
+                }
+                out.flush();
+                parts.add(bytes.toByteArray());
+            } while (next < changes.size());
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return parts;
+    }
+
+    private static void write(CodedOutputStream out, Change change) throws IOException {
+        switch (change) {
+            case Change.Finished c -> {
+                out.writeUInt32NoTag(FINISHED);
+                write(out, c.offsets());
+            }
+            case Change.Marked c -> {
+                out.writeUInt32NoTag(MARKED);
+                write(out, c.offsets());
+                out.writeUInt32NoTag(PHASES.indexOf(c.phase()));
+                out.writeUInt32NoTag(c.deliveries());
+                out.writeBoolNoTag(c.alone());
+                out.writeFixed32NoTag(c.claim());
+                out.writeUInt64NoTag(c.pauseMillis());
+                out.writeStringNoTag(c.reason());
+            }
+            case Change.Claim c -> {
+                out.writeUInt32NoTag(CLAIM);
+                out.writeFixed64NoTag(c.token());
+                out.writeUInt32NoTag(c.userId());
+                out.writeUInt64NoTag(c.leaseMillis());
+                write(out, c.offsets());
+                write(out, c.released());
+                out.writeBoolNoTag(c.open());
+            }
+            case Change.Ended c -> {
+                out.writeUInt32NoTag(ENDED);
+                out.writeFixed64NoTag(c.token());
+            }
+            case Change.Released c -> {
+                out.writeUInt32NoTag(RELEASED);
+                out.writeFixed64NoTag(c.token());
+                write(out, c.offsets());
+            }
+            case Change.Guard c -> {
+                out.writeUInt32NoTag(GUARD);
+                out.writeUInt64NoTag(c.leaseMillis());
+                out.writeStringNoTag(c.bootId());
+            }
+            case Change.Counts c -> {
+                out.writeUInt32NoTag(COUNTS);
+                out.writeUInt64NoTag(c.deadLetters());
+                out.writeUInt32NoTag(c.deadInARow());
+                out.writeUInt64NoTag(c.lost());
+            }
+        }
+    }
+
+    private static void write(CodedOutputStream out, OffsetRuns offsets) throws IOException {
+        out.writeUInt32NoTag(offsets.runs());
+        long end = 0;
+        for (int run = 0; run < offsets.runs(); run++) {
+            out.writeUInt64NoTag(offsets.from(run) - end);
+            end = offsets.to(run);
+            out.writeUInt64NoTag(end - offsets.from(run));
+        }
+    }
+
+    /** @throws IllegalArgumentException these bytes are not changes */
+    static Body decode(byte[] body) {
+        var in = CodedInputStream.newInstance(body);
+        var changes = new ArrayList<Change>();
+        try {
+            long wallMillis = in.isAtEnd() ? 0 : in.readUInt64();
+            while (!in.isAtEnd()) {
+                changes.add(read(in));
+            }
+            return new Body(wallMillis, changes);
+        } catch (IOException e) {
+            throw new IllegalArgumentException("a record of claims cannot be read: " + e.getMessage(), e);
+        }
+    }
+
+    private static Change read(CodedInputStream in) throws IOException {
+        int type = in.readUInt32();
+        return switch (type) {
+            case FINISHED -> new Change.Finished(offsets(in));
+            case MARKED -> new Change.Marked(
+                    offsets(in),
+                    PHASES.get(in.readUInt32()),
+                    in.readUInt32(),
+                    in.readBool(),
+                    in.readFixed32(),
+                    in.readUInt64(),
+                    in.readString());
+            case CLAIM -> new Change.Claim(
+                    in.readFixed64(), in.readUInt32(), in.readUInt64(), offsets(in), offsets(in), in.readBool());
+            case ENDED -> new Change.Ended(in.readFixed64());
+            case RELEASED -> new Change.Released(in.readFixed64(), offsets(in));
+            case GUARD -> new Change.Guard(in.readUInt64(), in.readString());
+            case COUNTS -> new Change.Counts(in.readUInt64(), in.readUInt32(), in.readUInt64());
+            default -> throw new IOException("unknown type of change " + type);
+        };
+    }
+
+    private static OffsetRuns offsets(CodedInputStream in) throws IOException {
+        var bounds = new long[2 * in.readUInt32()];
+        long at = 0;
+        for (int i = 0; i < bounds.length; i++) {
+            at += in.readUInt64();
+            bounds[i] = at;
+        }
+        return new OffsetRuns(bounds);
+    }
+}

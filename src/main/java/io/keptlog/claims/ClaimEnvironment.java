@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
+import io.keptlog.storage.Catalog;
+import java.time.Duration;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What all groups of a server share.
+ *
+ * @param actions asked for at each use, because the services behind it are built after the stores
+ * @param random for the calling thread
+ * @param bootId differs after each start of the machine; empty if it is unknown. Null in a cluster, where no claim is answered before the ack quorum has it
+ * @param memoryBytes heap for the windows and claims of all groups
+ * @param writeTimeout for writes that no request waits for
+ */
+public record ClaimEnvironment(
+        Catalog catalog,
+        DurabilityStrategies strategies,
+        Supplier<GroupActions> actions,
+        Supplier<Now> clock,
+        Supplier<RandomGenerator> random,
+        @Nullable String bootId,
+        long memoryBytes,
+        Duration writeTimeout) {}

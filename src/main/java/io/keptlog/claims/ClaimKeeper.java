@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PeriodicTask;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.storage.ClaimLog;
+import io.keptlog.storage.PartitionLog;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The claims of all groups in the partitions that this server writes. A group's state is replayed at its first call, and leaves memory when the group is
+ * idle. Thread-safe.
+ */
+public final class ClaimKeeper implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ClaimKeeper.class);
+    private static final Duration TICK = Duration.ofMillis(500);
+    private static final Duration CLOSE_MAX = Duration.ofSeconds(1);
+
+    private record Key(long incarnation, int groupId) {}
+
+    private final ClaimEnvironment environment;
+    private final ClaimMemory memory;
+    private final Map<Key, PartitionClaims> groups = new ConcurrentHashMap<>();
+    private final Set<PartitionClaims> ticking = ConcurrentHashMap.newKeySet();
+    private final PeriodicTask ticks = new PeriodicTask("claims", TICK, this::tickInBackground);
+    private volatile boolean closed;
+
+    public ClaimKeeper(ClaimEnvironment environment) {
+        this.environment = environment;
+        this.memory = new ClaimMemory(environment.memoryBytes());
+    }
+
+    /** From now on leases end and dead letters move also while nobody calls. */
+    public void start() {
+        ticks.start(TICK);
+    }
+
+    /**
+     * @param log the partition's own log, not one that forwards
+     * @throws KeptlogException as {@link ClaimRouter#call}
+     */
+    public <R> R call(PartitionLog log, ClaimLog records, int groupId, ClaimCall<R> call, Deadline deadline) {
+        var key = new Key(log.spec().incarnation(), groupId);
+        while (true) {
+            PartitionClaims claims = groups.get(key);
+            if (claims == null || !claims.serves(log, records)) {
+                claims =
+                        replace(key, claims, new PartitionClaims(log, records, groupId, environment, memory), deadline);
+            }
+            if (closed) {
+                throw KeptlogException.retryable(ErrorCode.SHUTTING_DOWN, "The server is shutting down.", 1);
+            }
+            try {
+                if (claims != null) {
+                    return claims.call(call, deadline);
+                }
+            } catch (PartitionClaims.Retired e) {
+                groups.remove(key, claims);
+            }
+            if (deadline.passed()) {
+                throw KeptlogException.retryable(
+                        ErrorCode.TRANSIENT_NOT_ACCEPTED, "The group is being loaded again. Nothing was changed.", 1);
+            }
+        }
+    }
+
+    /** Returns null if another thread was faster. */
+    private @Nullable PartitionClaims replace(
+            Key key, @Nullable PartitionClaims old, PartitionClaims fresh, Deadline deadline) {
+        if (old == null) {
+            return groups.putIfAbsent(key, fresh) == null ? fresh : null;
+        }
+        old.retire(false, deadline);
+        return old.isRetired() && groups.replace(key, old, fresh) ? fresh : null;
+    }
+
+    /** Each on its own thread, so that a dead letter topic that is slow holds up no other group. */
+    private void tickInBackground() {
+        groups.forEach((key, claims) -> {
+            if (claims.needsTick() && ticking.add(claims)) {
+                Thread.ofVirtual().name("claims-tick").start(() -> {
+                    try {
+                        tick(key, claims);
+                    } finally {
+                        ticking.remove(claims);
+                    }
+                });
+            }
+        });
+    }
+
+    /** One round of the background work on the caller's thread, for a keeper that was not started. */
+    public void tick() {
+        groups.forEach(this::tick);
+    }
+
+    private void tick(Key key, PartitionClaims claims) {
+        try {
+            claims.tick();
+        } catch (KeptlogException | PartitionClaims.Retired e) {
+            // The partition has moved or cannot be written. The next call finds out again, and tells its client.
+            LOG.debug("Background work of a group failed: group={}: {}", key.groupId, e.getMessage());
+        }
+        if (claims.isRetired()) {
+            groups.remove(key, claims);
+        }
+    }
+
+    /** Call before the offsets are closed. A group that is left out waits for its longest lease, if the machine restarts before the server does. */
+    @Override
+    public void close() {
+        closed = true;
+        ticks.close();
+        var deadline = Deadline.in(CLOSE_MAX);
+        for (PartitionClaims claims : groups.values()) {
+            try {
+                claims.retire(environment.bootId() != null, deadline);
+            } catch (KeptlogException e) {
+                LOG.warn("A group could not put its clean stop on record: {}", e.reason());
+            }
+        }
+    }
+}

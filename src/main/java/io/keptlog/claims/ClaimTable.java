@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import io.keptlog.claims.Change.Claim;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The open claims of a group in one partition with their leases, and the claims that ended a short while ago. Not thread-safe. */
+final class ClaimTable {
+    /** So long a worker can repeat an acknowledgement whose reply it has lost. */
+    static final long ENDED_KEPT_MILLIS = 5 * 60_000;
+
+    private static final int ENDED_MAX = 10_000;
+    /** Fewer claims are remembered if their offsets are scattered: a run takes 16 bytes. */
+    private static final int ENDED_RUNS_MAX = 200_000;
+
+    private static final int CLAIM_BYTES = 200;
+    private static final int RUN_BYTES = 16;
+
+    /** @param untilMillis when the lease runs out, or when an ended claim is forgotten */
+    private record Timed(Claim claim, long untilMillis) {
+        int runs() {
+            return claim.offsets().runs() + claim.released().runs();
+        }
+    }
+
+    private final Map<Long, Timed> open = new HashMap<>();
+    private final TreeSet<Timed> leases =
+            new TreeSet<>(Comparator.comparingLong(Timed::untilMillis).thenComparingLong(timed -> timed.claim.token()));
+    private final LinkedHashMap<Long, Timed> ended = new LinkedHashMap<>();
+    private int endedRuns;
+
+    @Nullable
+    Claim get(long token) {
+        Timed found = open.get(token);
+        if (found == null) {
+            found = ended.get(token);
+        }
+        return found == null ? null : found.claim;
+    }
+
+    /** @param leaseBegins false to keep the lease that an open claim has */
+    void put(Claim claim, boolean leaseBegins, long nowMillis) {
+        Timed before = remove(claim.token());
+        if (claim.open()) {
+            // One more, because the clock is rounded down.
+            var timed = new Timed(
+                    claim, before == null || leaseBegins ? nowMillis + claim.leaseMillis() + 1 : before.untilMillis);
+            open.put(claim.token(), timed);
+            leases.add(timed);
+        } else {
+            var timed = new Timed(claim, nowMillis + ENDED_KEPT_MILLIS);
+            ended.put(claim.token(), timed);
+            endedRuns += timed.runs();
+            forgetOld(nowMillis);
+        }
+    }
+
+    private @Nullable Timed remove(long token) {
+        Timed wasOpen = open.remove(token);
+        if (wasOpen != null) {
+            leases.remove(wasOpen);
+        }
+        Timed wasEnded = ended.remove(token);
+        if (wasEnded != null) {
+            endedRuns -= wasEnded.runs();
+        }
+        return wasOpen;
+    }
+
+    void forgetOld(long nowMillis) {
+        while (!ended.isEmpty()
+                && (ended.size() > ENDED_MAX
+                        || endedRuns > ENDED_RUNS_MAX
+                        || ended.firstEntry().getValue().untilMillis <= nowMillis)) {
+            endedRuns -= ended.pollFirstEntry().getValue().runs();
+        }
+    }
+
+    /** Takes the offsets from this one on out of every claim, and forgets the claims that have no others. */
+    void cutAt(long end, long nowMillis) {
+        for (Claim claim : all().filter(c -> c.offsets().end() > end).toList()) {
+            OffsetRuns left = claim.offsets().filter(offset -> offset < end);
+            if (left.isEmpty()) {
+                remove(claim.token());
+            } else {
+                put(claim.with(left, claim.released().filter(left::contains)), false, nowMillis);
+            }
+        }
+    }
+
+    /** A claim whose lease has run out, or null. */
+    @Nullable
+    Claim expired(long nowMillis) {
+        return nextExpiryMillis() <= nowMillis ? leases.first().claim : null;
+    }
+
+    /** {@link Long#MAX_VALUE} if no claim is open. */
+    long nextExpiryMillis() {
+        return leases.isEmpty() ? Long.MAX_VALUE : leases.first().untilMillis;
+    }
+
+    long longestLeaseMillis() {
+        return leases.stream()
+                .mapToLong(timed -> timed.claim.leaseMillis())
+                .max()
+                .orElse(0);
+    }
+
+    int openCount() {
+        return open.size();
+    }
+
+    boolean isEmpty() {
+        return open.isEmpty() && ended.isEmpty();
+    }
+
+    /** The ended claims from old to new, then the open ones. */
+    Stream<Claim> all() {
+        return Stream.concat(ended.values().stream(), leases.stream()).map(Timed::claim);
+    }
+
+    long heapBytes() {
+        return (long) CLAIM_BYTES * (open.size() + ended.size()) + (long) RUN_BYTES * endedRuns;
+    }
+}

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import java.util.Arrays;
+import java.util.function.LongPredicate;
+import java.util.stream.LongStream;
+
+/** An immutable set of offsets, kept as runs of consecutive ones. */
+final class OffsetRuns {
+    static final OffsetRuns NONE = new OffsetRuns(new long[0]);
+
+    /** First offset and exclusive end of each run, ascending. */
+    private final long[] bounds;
+
+    OffsetRuns(long[] bounds) {
+        this.bounds = bounds;
+    }
+
+    static OffsetRuns range(long from, long to) {
+        return from < to ? new OffsetRuns(new long[] {from, to}) : NONE;
+    }
+
+    /** @param offsets in any order; may repeat */
+    static OffsetRuns of(long... offsets) {
+        long[] sorted = offsets.clone();
+        Arrays.sort(sorted);
+        var bounds = new long[2 * sorted.length];
+        int used = 0;
+        for (long offset : sorted) {
+            if (used == 0 || offset > bounds[used - 1]) {
+                bounds[used] = offset;
+                used += 2;
+            }
+            bounds[used - 1] = offset + 1;
+        }
+        return new OffsetRuns(Arrays.copyOf(bounds, used));
+    }
+
+    int runs() {
+        return bounds.length / 2;
+    }
+
+    long from(int run) {
+        return bounds[2 * run];
+    }
+
+    long to(int run) {
+        return bounds[2 * run + 1];
+    }
+
+    boolean isEmpty() {
+        return bounds.length == 0;
+    }
+
+    /** One more than the highest offset; 0 if there is none. */
+    long end() {
+        return isEmpty() ? 0 : bounds[bounds.length - 1];
+    }
+
+    boolean contains(long offset) {
+        int at = Arrays.binarySearch(bounds, offset);
+        return at >= 0 ? at % 2 == 0 : (-at - 1) % 2 == 1;
+    }
+
+    /** Ascending. Only for the sets of a claim or a window: a gap may have billions of offsets. */
+    long[] toArray() {
+        int count = 0;
+        for (int run = 0; run < runs(); run++) {
+            count += Math.toIntExact(to(run) - from(run));
+        }
+        var offsets = new long[count];
+        int at = 0;
+        for (int run = 0; run < runs(); run++) {
+            for (long offset = from(run); offset < to(run); offset++) {
+                offsets[at++] = offset;
+            }
+        }
+        return offsets;
+    }
+
+    OffsetRuns filter(LongPredicate keep) {
+        return of(Arrays.stream(toArray()).filter(keep).toArray());
+    }
+
+    OffsetRuns plus(OffsetRuns other) {
+        return of(LongStream.concat(Arrays.stream(toArray()), Arrays.stream(other.toArray()))
+                .toArray());
+    }
+}

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.config;
+
+import io.keptlog.claims.ClaimEnvironment;
+import io.keptlog.claims.ClaimKeeper;
+import io.keptlog.claims.GroupActions;
+import io.keptlog.claims.Now;
+import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
+import io.keptlog.service.ClaimService;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.file.BootId;
+import io.keptlog.storage.file.DataDirectory;
+import java.time.InstantSource;
+import java.util.Optional;
+import java.util.concurrent.ThreadLocalRandom;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Import;
+
+/** Groups that share work. Each store adds its own {@link io.keptlog.claims.ClaimRouter}. */
+@Configuration(proxyBeanMethods = false)
+@Import(ClaimService.class)
+class ClaimsConfiguration {
+    private static final int HEAP_PART = 4;
+
+    /** {@link ServerLifecycle} closes it before the offsets. */
+    @Bean(initMethod = "start", destroyMethod = "")
+    ClaimKeeper claimKeeper(
+            Catalog catalog,
+            DurabilityStrategies strategies,
+            ObjectProvider<GroupActions> actions,
+            Optional<DataDirectory> data,
+            InstantSource clock,
+            KeptlogProperties properties) {
+        return new ClaimKeeper(new ClaimEnvironment(
+                catalog,
+                strategies,
+                actions::getObject,
+                Now.of(clock),
+                ThreadLocalRandom::current,
+                data.isPresent() ? BootId.read() : null,
+                Runtime.getRuntime().maxMemory() / HEAP_PART,
+                properties.writeTimeout()));
+    }
+}

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.domain.claims;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One atomic step of a group in one partition. Brokers send calls and replies to each other as JSON, under the simple name of the type: neither these
+ * names nor those of the components may change. A token is the random number that identifies a claim in its partition.
+ *
+ * @param <R> the reply
+ */
+public sealed interface ClaimCall<R> {
+    /** Messages in one claim. */
+    int MESSAGES_MAX = 1_000;
+    /** The reason of a release, in UTF-8. */
+    int REASON_MAX_BYTES = 255;
+
+    Class<R> replyType();
+
+    /** A call that ends in a receipt. */
+    sealed interface Settling extends ClaimCall<Settled> {
+        @Override
+        default Class<Settled> replyType() {
+            return Settled.class;
+        }
+    }
+
+    /** @param maxBytes of the payloads; the first message is taken whatever its size */
+    record Claim(int userId, int maxMessages, long maxBytes, long leaseMillis) implements ClaimCall<Grant> {
+        @Override
+        public Class<Grant> replyType() {
+            return Grant.class;
+        }
+    }
+
+    /** @param offsets null for all messages of the claim that its worker has not released */
+    record Acknowledge(int userId, long token, @Nullable List<Long> offsets) implements Settling {}
+
+    /** @param leaseMillis counted from now; null for the claim's own lease once more */
+    record Extend(int userId, long token, @Nullable Long leaseMillis) implements Settling {}
+
+    /**
+     * @param offsets null for all messages that the claim still holds
+     * @param delayMillis null for the group's back-off after a retry, and for no pause after a return
+     */
+    record Release(
+            int userId,
+            long token,
+            Outcome outcome,
+            @Nullable List<Long> offsets,
+            @Nullable Long delayMillis,
+            @Nullable String reason)
+            implements Settling {
+        public enum Outcome {
+            /** Counts as a delivery, and comes again after a pause. */
+            RETRY,
+            /** Does not count. */
+            RETURN,
+            /** Becomes a dead letter at once. */
+            REJECT
+        }
+    }
+
+    /** An operator's decision about a dead letter that is still in its partition: pass it, or deliver it again with a new count. */
+    record Unblock(long offset, boolean skip) implements Settling {}
+
+    /** Returns true as soon as a claim is worth a try, and false at the deadline. */
+    record AwaitWork() implements ClaimCall<Boolean> {
+        @Override
+        public Class<Boolean> replyType() {
+            return Boolean.class;
+        }
+    }
+
+    record Inspect() implements ClaimCall<Progress> {
+        @Override
+        public Class<Progress> replyType() {
+            return Progress.class;
+        }
+    }
+}

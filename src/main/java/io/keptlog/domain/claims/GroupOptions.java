@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.domain.claims;
+
+import java.util.Collections;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How a consumer group shares work. Stored in the catalog as JSON: the names of the components must not change.
+ *
+ * @param startMicros in a partition without a stored offset, the group starts at this append time; {@link #FIRST} for the oldest message
+ * @param delayMillis a message can be claimed this long after its append
+ * @param pauseReason why the group has paused itself; null if it runs, or if a user paused it
+ * @param pauseAfter the group pauses itself after so many dead letters in a row in one partition; 0 = never
+ * @param explicit sorted keys of the options that a client set
+ */
+public record GroupOptions(
+        Order order,
+        long startMicros,
+        long leaseMillis,
+        long backoffMillis,
+        long backoffMaxMillis,
+        int maxDeliveries,
+        @Nullable DeadLetterTopic deadLetterTopic,
+        OnDeadLetter onDeadLetter,
+        long delayMillis,
+        boolean paused,
+        @Nullable String pauseReason,
+        int pauseAfter,
+        Set<String> explicit) {
+    public static final long FIRST = 0;
+    public static final long LEASE_MIN_MILLIS = 1_000;
+    public static final long LEASE_MAX_MILLIS = 3_600_000;
+    /** The longest back-off, delay of a release, or delay of a group: 30 days. */
+    public static final long PAUSE_MAX_MILLIS = 30L * 24 * 3_600_000;
+    /** The highest {@code max_deliveries}. */
+    public static final int DELIVERIES_MAX = 10_000;
+
+    public static final GroupOptions DEFAULT = new GroupOptions(
+            Order.KEY, FIRST, 30_000, 1_000, 300_000, 10, null, OnDeadLetter.BLOCK, 0, false, null, 100, Set.of());
+
+    public GroupOptions {
+        explicit = Collections.unmodifiableSortedSet(new TreeSet<>(explicit));
+    }
+
+    /** Which messages must wait for earlier ones. */
+    public enum Order {
+        KEY,
+        PARTITION,
+        NONE
+    }
+
+    /** What happens to a dead letter if the group has no topic for it. */
+    public enum OnDeadLetter {
+        BLOCK,
+        SKIP
+    }
+
+    /**
+     * A topic of the same stream. Ids can be used again, so the times of creation tell a successor from the topic or user that was meant.
+     *
+     * @param userId the user who named the topic, and with whose rights dead letters are sent
+     */
+    public record DeadLetterTopic(int topicId, long topicCreatedAtMicros, int userId, long userCreatedAtMicros) {}
+
+    /** Whether a dead letter stays until an operator decides. */
+    public boolean blocks() {
+        return deadLetterTopic == null && onDeadLetter == OnDeadLetter.BLOCK;
+    }
+
+    public GroupOptions pausedBecause(String reason) {
+        return new GroupOptions(
+                order,
+                startMicros,
+                leaseMillis,
+                backoffMillis,
+                backoffMaxMillis,
+                maxDeliveries,
+                deadLetterTopic,
+                onDeadLetter,
+                delayMillis,
+                true,
+                reason,
+                pauseAfter,
+                explicit);
+    }
+}

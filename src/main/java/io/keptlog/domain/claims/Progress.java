@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.domain.claims;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Where a group stands in one partition.
+ *
+ * @param nextOffset the oldest message that is not acknowledged; the stored offset is one less
+ * @param lag messages that can be read and are not acknowledged
+ * @param retrying messages that have failed and will come again
+ * @param deadLetters since the group's offset was last set or deleted
+ * @param lost messages that were deleted or damaged before the group had finished them, in the same time
+ * @param blocked dead letters that are still in the partition; {@code blockedMessages} has the oldest of them
+ * @param blockingKeys the messages behind which most others wait
+ * @param hindrance why the group hands out no new messages here, or cannot move its dead letters; null if nothing hinders it
+ */
+public record Progress(
+        long nextOffset,
+        long lag,
+        int openClaims,
+        int claimed,
+        int retrying,
+        long deadLetters,
+        long lost,
+        int blocked,
+        List<DeadLetter> blockedMessages,
+        List<Blocking> blockingKeys,
+        @Nullable String hindrance) {
+
+    public record DeadLetter(long offset, int deliveries, String reason) {}
+
+    /** @param waiting later messages of the same key, as far as the group has looked ahead */
+    public record Blocking(long offset, int waiting) {}
+}
