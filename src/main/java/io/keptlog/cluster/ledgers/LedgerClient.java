@@ -10,6 +10,7 @@ import io.keptlog.cluster.bookies.BookieTls;
 import io.keptlog.cluster.bookies.Bookies;
 import io.keptlog.cluster.bookies.RackPolicy;
 import io.keptlog.cluster.metadata.ClusterMetadata;
+import io.keptlog.cluster.metadata.ZooKeeperConnection;
 import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
 import io.keptlog.domain.Deadline;
@@ -37,9 +38,11 @@ import org.apache.bookkeeper.client.api.LedgerMetadata;
 import org.apache.bookkeeper.client.api.ReadHandle;
 import org.apache.bookkeeper.client.api.WriteHandle;
 import org.apache.bookkeeper.conf.ClientConfiguration;
+import org.apache.bookkeeper.meta.zk.ZKMetadataDriverBase;
 import org.apache.bookkeeper.mledger.ManagedLedgerInfo;
 import org.apache.bookkeeper.net.BookieId;
 import org.apache.bookkeeper.versioning.Versioned;
+import org.apache.bookkeeper.zookeeper.BoundExponentialBackoffRetryPolicy;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -55,6 +58,7 @@ public final class LedgerClient implements AutoCloseable {
     private static final int LOOKUPS_AT_ONCE = 100;
 
     private final ClientConfiguration conf = new ClientConfiguration();
+    private final ZooKeeperConnection zooKeeper;
     private final BookKeeper bookKeeper;
     private final Bookies bookies;
     private final ManagedLedgers managedLedgers;
@@ -100,9 +104,26 @@ public final class LedgerClient implements AutoCloseable {
         racks.reload();
         racks.configure(conf);
         var latencies = new BookieLatencies(Duration.ofSeconds(addTimeoutSeconds), System::nanoTime);
-        bookKeeper = BookKeeper.forConfig(conf).statsLogger(latencies).build();
+        zooKeeper = ZooKeeperConnection.open(
+                ZKMetadataDriverBase.resolveZkServers(conf),
+                conf.getZkTimeout(),
+                // As in the client that BookKeeper would create.
+                new BoundExponentialBackoffRetryPolicy(
+                        conf.getZkTimeout(), conf.getZkTimeout(), conf.getZkRetryBackoffMaxRetries()));
+        try {
+            bookKeeper = onZooKeeper().statsLogger(latencies).build();
+        } catch (Exception e) {
+            zooKeeper.close();
+            throw e;
+        }
         bookies = new Bookies(bookKeeper, racks, latencies);
         managedLedgers = new ManagedLedgers(metadata.store(), bookKeeper);
+    }
+
+    @SuppressWarnings("deprecation") // BookKeeper has no other way to take a ZooKeeper client.
+    private BookKeeper.Builder onZooKeeper() {
+        conf.setZkLedgersRootPath(ZKMetadataDriverBase.resolveZkLedgersRootPath(conf));
+        return BookKeeper.forConfig(conf).zk(zooKeeper);
     }
 
     public Bookies bookies() {
@@ -304,7 +325,7 @@ public final class LedgerClient implements AutoCloseable {
     @Override
     public void close() {
         managedLedgers.close();
-        try {
+        try (zooKeeper) {
             bookKeeper.close();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

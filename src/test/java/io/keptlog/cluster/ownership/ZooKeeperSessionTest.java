@@ -4,7 +4,11 @@ package io.keptlog.cluster.ownership;
 import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.cluster.ClusterSettings;
+import io.keptlog.cluster.bookies.RackPolicy;
+import io.keptlog.cluster.dev.LocalBookie;
 import io.keptlog.cluster.dev.LocalZooKeeper;
+import io.keptlog.cluster.ledgers.LedgerClient;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.cluster.ownership.Brokers.Broker;
 import io.keptlog.system.harness.Await;
@@ -117,6 +121,40 @@ class ZooKeeperSessionTest {
                     .during(Duration.ofSeconds(2))
                     .untilAsserted(() ->
                             assertThat(connections.getNumAliveConnections()).isOne());
+        } finally {
+            connections.shutdown();
+        }
+    }
+
+    /** ZooKeeper accepts 60 connections from one address, so abandoned ones would lock the broker out after a long outage. */
+    @Test
+    @Tag("release")
+    void afterAnOutageTheBookKeeperClientHasOneNewSession() throws Exception {
+        var server = new ZooKeeperServer(directory.toFile(), directory.toFile(), 1_000);
+        var connections = new NIOServerCnxnFactory();
+        connections.configure(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 100);
+        connections.startup(server);
+        String direct = "zk:127.0.0.1:" + connections.getLocalPort();
+        LocalBookie.format(ClusterSettings.bookKeeperUri(direct) + "-elsewhere");
+        try (var link = new LossyLink(connections.getLocalPort());
+                var metadata = new ClusterMetadata(direct, LONG_SESSION_MILLIS);
+                var client = new LedgerClient(
+                        metadata,
+                        ClusterSettings.bookKeeperUri(link.uri()) + "-elsewhere",
+                        8,
+                        RackPolicy.DEFAULT,
+                        null)) {
+            link.cut();
+            // The client gives its session up after 13 s, and an attempt to get the next one after 10 s.
+            Await.pause(30_000);
+            link.restore();
+
+            eventually(() -> assertThat(client.bookies().live(soon())).isEmpty());
+            Awaitility.await("one connection for the metadata store and one for BookKeeper")
+                    .atMost(Duration.ofSeconds(15))
+                    .during(Duration.ofSeconds(3))
+                    .untilAsserted(() ->
+                            assertThat(connections.getNumAliveConnections()).isEqualTo(2));
         } finally {
             connections.shutdown();
         }
