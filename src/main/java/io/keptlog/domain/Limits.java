@@ -62,10 +62,6 @@ public final class Limits {
     /** How long live readers have to say goodbye to their clients when the server stops. */
     public static final int LIVE_STOP_MAX_MILLIS = 2_000;
 
-    // --- consumer offsets ---
-    /** Every user who may read a partition can store offsets for any number of consumers, so this leaves space for others. */
-    public static final int CONSUMER_OFFSETS_PER_PARTITION_MAX = 10_000;
-
     // --- HTTP: request bodies ---
     /** Default of the largest body; for ndjson it applies to each line. */
     public static final int REQUEST_BODY_DEFAULT_BYTES = 2_000_000;

@@ -4,17 +4,23 @@ package io.keptlog.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.RawSocket;
 import io.keptlog.system.harness.Reply;
+import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.test.web.server.LocalServerPort;
 
 @ServerTest
 class OffsetControllerTest {
     @Autowired
     Client root;
+
+    @LocalServerPort
+    int port;
 
     private String topic = "";
     private String offsets = "";
@@ -137,5 +143,26 @@ class OffsetControllerTest {
         root.delete(offsets + "/1?partition=1").refused(400);
 
         root.get(offsets).expect(200).has("/stored_offset", 0);
+    }
+
+    @Test
+    void aNameWithTheHashOfAnotherIsRefusedWhereverItWouldUseThatOffset() {
+        root.storeOffset(topic, 0, "worker-45247", 2).expect(204);
+        String poll = "?partition_id=0&consumer_id=worker-169225&";
+        String events = "Accept: text/event-stream";
+        for (Reply reply : List.of(
+                root.storeOffset(topic, 0, "worker-169225", 0),
+                root.offset(topic, 0, "worker-169225"),
+                root.delete(offsets + "/worker-169225"),
+                root.get(topic + "/messages" + poll + "kind=next"),
+                root.get(topic + "/messages" + poll + "kind=next&wait=1s"),
+                root.get(topic + "/messages" + poll + "kind=first&auto_commit=true"),
+                root.send("POST", topic + "/messages/deferred" + poll + "kind=first&auto_commit=true", ""),
+                RawSocket.get(port, topic + "/messages" + poll + "kind=next", events),
+                RawSocket.get(port, topic + "/messages" + poll + "kind=first&auto_commit=true", events))) {
+            reply.refused(400, 6, "invalid_identifier").has("/field", "consumer_id");
+        }
+        root.get(topic + "/messages" + poll + "kind=first").has("/count", 5);
+        root.offset(topic, 0, "worker-45247").has("/stored_offset", 2);
     }
 }

@@ -12,7 +12,6 @@ import io.keptlog.domain.Durability;
 import io.keptlog.domain.Durability.Evidence;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.PartitionSpec.LogOptions;
@@ -75,6 +74,45 @@ public abstract class OffsetStoreContract {
     }
 
     // Reported elsewhere: kafka-rest #727.
+    private static ConsumerKey named(String name) {
+        return ConsumerKey.consumer(new Identifier.Name(name));
+    }
+
+    @Test
+    void aSecondNameWithTheSameHashIsRefusedWhileTheFirstHasAnOffset() {
+        ConsumerKey first = named("worker-45247");
+        ConsumerKey second = named("worker-169225");
+        ConsumerKey number = first.named(null);
+        // An offset without a name belongs to the first name that stores it.
+        store().store(P0, number, 1);
+        assertThat(store().get(P0, first)).hasValue(1);
+        store().store(P0, first, 2);
+        for (int opening = 0; opening < 2; opening++) {
+            refused(ErrorCode.INVALID_IDENTIFIER, () -> store().get(P0, second));
+            refused(ErrorCode.INVALID_IDENTIFIER, () -> store().store(P0, second, 9));
+            refused(ErrorCode.INVALID_IDENTIFIER, () -> store().delete(P0, second));
+            assertThat(store().get(P0, first)).hasValue(2);
+            assertThat(store().get(P0, number)).hasValue(2);
+            reopened();
+        }
+        store().store(P1, second, 3);
+        store().delete(P0, number);
+        store().store(P0, second, 4);
+        assertThat(reopened().get(P0, second)).hasValue(4);
+        refused(ErrorCode.INVALID_IDENTIFIER, () -> store().get(P0, first));
+    }
+
+    @Test
+    void aConsumerWithAnOddNameIsRecognizedAfterTheRestart() {
+        List<ConsumerKey> odd = List.of(named("\0a\0"), named("half \uD800 a pair"), named("ÿ"));
+        odd.forEach(consumer -> store().store(P0, consumer, 1));
+        reopened();
+        odd.forEach(consumer -> assertThat(store().get(P0, consumer)).hasValue(1));
+        assertThat(store().list(P0).stream().map(o -> o.consumer().name()))
+                .containsExactlyInAnyOrderElementsOf(
+                        odd.stream().map(ConsumerKey::name).toList());
+    }
+
     @Test
     void storingAnEarlierOffsetRewinds() {
         store().store(P0, ONE, 50);
@@ -171,10 +209,10 @@ public abstract class OffsetStoreContract {
 
     @Test
     void aPartitionThatHasAllTheConsumersItCanHaveTakesNoOtherButUpdatesThese() {
-        for (int id = 0; id < Limits.CONSUMER_OFFSETS_PER_PARTITION_MAX; id++) {
+        for (int id = 0; id < ConsumerLimit.DEFAULT_PER_PARTITION; id++) {
             store().store(P0, new ConsumerKey(Kind.CONSUMER, id), 5);
         }
-        refused(ErrorCode.SERVER_BUSY, () -> store().store(P0, LARGEST, 5));
+        refused(ErrorCode.TOO_MANY_CONSUMER_OFFSETS, () -> store().store(P0, LARGEST, 5));
         store().store(P0, ONE, 6);
         assertThat(store().get(P0, ONE)).hasValue(6);
         store().store(P1, LARGEST, 5);

@@ -135,7 +135,7 @@ public final class LedgerLog extends OwnedLog {
     private Evidence evidence(long end, Supplier<Place> place, Deadline deadline) {
         try {
             return end <= firstOffset() ? Evidence.ON_STABLE_STORAGE : evidence(place.get(), deadline);
-        } catch (KeptlogException e) {
+        } catch (RuntimeException e) {
             throw ClusterErrors.afterAppend(e);
         }
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ledgers;
 
+import com.google.common.collect.Iterables;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.storage.ClaimRecord;
 import io.keptlog.storage.ClaimRecords;
@@ -10,6 +11,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.List;
 import java.util.Map;
 
 /**
@@ -27,6 +29,9 @@ import java.util.Map;
  */
 final class OffsetEntry {
     private static final int LENGTH_BYTES = 14;
+    /** With the longest names, so many offsets take 4.6 MB, which fits into an entry. */
+    private static final int SNAPSHOT_OFFSETS_PER_ENTRY = 10_000;
+
     private static final byte STORE = 1;
     private static final byte DELETE = 2;
     private static final byte CLEAR = 3;
@@ -47,11 +52,23 @@ final class OffsetEntry {
         return entry;
     }
 
-    static byte[] snapshot(Collection<ConsumerOffset> offsets) {
-        int records = 1 + offsets.stream().mapToInt(o -> records(o.consumer())).sum();
+    /** One entry or more. */
+    static List<byte[]> snapshot(Collection<ConsumerOffset> offsets) {
+        var entries = new ArrayList<byte[]>();
+        for (List<ConsumerOffset> part : Iterables.partition(offsets, SNAPSHOT_OFFSETS_PER_ENTRY)) {
+            entries.add(snapshotPart(part, entries.isEmpty()));
+        }
+        return entries.isEmpty() ? List.of(snapshotPart(List.of(), true)) : entries;
+    }
+
+    private static byte[] snapshotPart(List<ConsumerOffset> offsets, boolean first) {
+        int records = (first ? 1 : 0)
+                + offsets.stream().mapToInt(o -> records(o.consumer())).sum();
         var entry = new byte[records * LENGTH_BYTES];
         ByteBuffer bytes = littleEndian(entry);
-        put(bytes, CLEAR, NOBODY, 0);
+        if (first) {
+            put(bytes, CLEAR, NOBODY, 0);
+        }
         offsets.forEach(o -> putStore(bytes, o.consumer(), o.offset()));
         return entry;
     }

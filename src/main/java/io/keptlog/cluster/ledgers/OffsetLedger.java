@@ -10,11 +10,11 @@ import io.keptlog.domain.Durability;
 import io.keptlog.domain.Durability.Evidence;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.storage.ClaimLog;
 import io.keptlog.storage.ClaimRecord;
 import io.keptlog.storage.ClaimRecords;
+import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.OffsetStore.ConsumerOffset;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
@@ -50,6 +50,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     private static final int BYTES_MAX = 32 << 20;
 
     private static final int ENTRIES_PER_READ = 500;
+
     private static final int OPEN_WAIT_MILLIS = 20_000;
 
     private final LedgerClient client;
@@ -57,6 +58,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     private final String path;
     private final QuorumPolicy policy;
     private final BookieMonitor bookieMonitor;
+    private final ConsumerLimit limit;
     private final AtomicLong numbers;
     private final long firstNumber;
     private final ReentrantLock lock = new ReentrantLock();
@@ -98,8 +100,10 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
             String partition,
             QuorumPolicy policy,
             BookieMonitor bookieMonitor,
+            ConsumerLimit limit,
             AtomicLong numbers,
             LongConsumer lost) {
+        this.limit = limit;
         this.client = client;
         this.metadata = metadata;
         this.path = path(partition);
@@ -204,7 +208,11 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
 
     /** BookKeeper confirms entries in their order, so the last one stands for all. */
     private CompletableFuture<Long> appendSnapshot(WriteHandle to) {
-        CompletableFuture<Long> last = to.appendAsync(OffsetEntry.snapshot(offsets.values()));
+        List<byte[]> parts = OffsetEntry.snapshot(offsets.values());
+        CompletableFuture<Long> last = to.appendAsync(parts.getFirst());
+        for (byte[] part : parts.subList(1, parts.size())) {
+            last = to.appendAsync(part);
+        }
         for (Map.Entry<ConsumerKey, ClaimRecords> group : claims.entrySet()) {
             for (ClaimRecord record : group.getValue().list()) {
                 last = to.appendAsync(OffsetEntry.claims(group.getKey(), record));
@@ -240,9 +248,20 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     public OptionalLong get(ConsumerKey consumer, Deadline deadline) {
         return locked(() -> {
             awaitConfirmed(unconfirmed.getOrDefault(consumer, firstNumber), deadline);
-            ConsumerOffset stored = offsets.get(consumer);
+            ConsumerOffset stored = find(consumer);
             return stored == null ? OptionalLong.empty() : OptionalLong.of(stored.offset());
         });
+    }
+
+    /**
+     * @throws KeptlogException INVALID_IDENTIFIER: the offset belongs to another name
+     */
+    private @Nullable ConsumerOffset find(ConsumerKey consumer) {
+        ConsumerOffset found = offsets.get(consumer);
+        if (found != null) {
+            consumer.requireOwnerOf(found.consumer());
+        }
+        return found;
     }
 
     /** Waits for all changes before this call, as {@link #get} does. */
@@ -265,17 +284,14 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     /**
      * @param deadline the write is not started later than this, because the caller has given it up by then
      * @return the number of the write, to wait for
-     * @throws KeptlogException TRANSIENT_NOT_ACCEPTED (too late), SERVER_BUSY (too many consumers): nothing was stored
+     * @throws KeptlogException TRANSIENT_NOT_ACCEPTED (too late), TOO_MANY_CONSUMER_OFFSETS, INVALID_IDENTIFIER: nothing was stored
      */
     public long store(ConsumerKey consumer, long offset, Deadline deadline) {
         return locked(() -> {
             requireTime(deadline);
-            ConsumerOffset before = offsets.get(consumer);
-            if (before == null && offsets.size() >= Limits.CONSUMER_OFFSETS_PER_PARTITION_MAX) {
-                throw new KeptlogException(
-                        ErrorCode.SERVER_BUSY,
-                        "A partition stores the offsets of at most " + Limits.CONSUMER_OFFSETS_PER_PARTITION_MAX
-                                + " consumers; delete some first.");
+            ConsumerOffset before = find(consumer);
+            if (before == null) {
+                limit.requireRoomForAnother(offsets.size());
             }
             boolean nameStored = before != null && before.consumer().name() != null;
             ConsumerOffset now = new ConsumerOffset(consumer, offset).replacing(before);
@@ -293,7 +309,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     public long delete(ConsumerKey consumer, Deadline deadline) {
         return locked(() -> {
             requireTime(deadline);
-            if (!offsets.containsKey(consumer) && !claims.containsKey(consumer)) {
+            if (find(consumer) == null && !claims.containsKey(consumer)) {
                 throw new KeptlogException(
                         ErrorCode.CONSUMER_OFFSET_NOT_FOUND,
                         "This consumer has no stored offset in this partition.",

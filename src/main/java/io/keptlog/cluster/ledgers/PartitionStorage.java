@@ -23,6 +23,7 @@ import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.Slice;
+import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.producer.ProducerStates;
 import java.nio.charset.StandardCharsets;
@@ -455,6 +456,7 @@ public final class PartitionStorage {
                 name(spec),
                 policy,
                 bookieMonitor,
+                ConsumerLimit.DEFAULT,
                 offsetWrites,
                 ledgerId -> reports.add(lostOffsets(spec, ledgerId)));
     }

@@ -299,7 +299,12 @@ public final class PartitionOwnership {
     KeptlogException current(KeptlogException refusal) {
         boolean fromMemory =
                 switch (refusal.code()) {
-                    case SEQUENCE_GAP, PRODUCER_FENCED, OFFSET_MISMATCH, CONSUMER_OFFSET_NOT_FOUND -> true;
+                    case SEQUENCE_GAP,
+                            PRODUCER_FENCED,
+                            OFFSET_MISMATCH,
+                            CONSUMER_OFFSET_NOT_FOUND,
+                            INVALID_IDENTIFIER,
+                            TOO_MANY_CONSUMER_OFFSETS -> true;
                     default -> false;
                 };
         return fromMemory && !brokers.leaseHolds() ? ClusterErrors.notPrimary() : refusal;

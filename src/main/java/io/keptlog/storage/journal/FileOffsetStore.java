@@ -12,6 +12,7 @@ import io.keptlog.domain.RecoveryReport.Action;
 import io.keptlog.storage.ClaimLog;
 import io.keptlog.storage.ClaimRecord;
 import io.keptlog.storage.ClaimRecords;
+import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.OffsetStore.ConsumerOffset;
 import io.keptlog.storage.RecoveryReports;
@@ -31,6 +32,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.stream.Collectors;
+import java.util.stream.Gatherers;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -43,15 +45,20 @@ import org.slf4j.LoggerFactory;
 public final class FileOffsetStore implements OffsetStore {
 
     private static final int NAMED_CONSUMERS_MAX = 3;
+    /** Fits into a record of the journal with the longest names.  */
+    private static final int CHANGES_PER_RECORD_MAX = 30_000;
+
     private static final Logger LOG = LoggerFactory.getLogger(FileOffsetStore.class);
     private static final String COMPONENT = "offset journal";
     private static final String PART = "offsets";
 
-    private final OffsetTable table = new OffsetTable(Runtime.getRuntime().maxMemory());
+    private final OffsetTable table;
     private final RecoveryReports reports;
     private final Journal journal;
 
-    private FileOffsetStore(RecoveryReports reports, JournalSettings settings, JournalEnvironment environment) {
+    private FileOffsetStore(
+            RecoveryReports reports, JournalSettings settings, JournalEnvironment environment, ConsumerLimit limit) {
+        this.table = new OffsetTable(Runtime.getRuntime().maxMemory(), limit);
         this.reports = reports;
         this.journal =
                 new Journal(settings, environment, () -> () -> table.snapshot().iterator());
@@ -63,7 +70,8 @@ public final class FileOffsetStore implements OffsetStore {
      */
     public static FileOffsetStore open(
             DataDirectory data, RecoveryReports reports, JournalEnvironment environment, long flushAgeMillis) {
-        return open(data, reports, environment, settings(data).withFlushAgeMillis(flushAgeMillis));
+        return open(
+                data, reports, environment, settings(data).withFlushAgeMillis(flushAgeMillis), ConsumerLimit.DEFAULT);
     }
 
     static JournalSettings settings(DataDirectory data) {
@@ -72,8 +80,12 @@ public final class FileOffsetStore implements OffsetStore {
     }
 
     static FileOffsetStore open(
-            DataDirectory data, RecoveryReports reports, JournalEnvironment environment, JournalSettings settings) {
-        var store = new FileOffsetStore(reports, settings, environment);
+            DataDirectory data,
+            RecoveryReports reports,
+            JournalEnvironment environment,
+            JournalSettings settings,
+            ConsumerLimit limit) {
+        var store = new FileOffsetStore(reports, settings, environment, limit);
         try {
             LoadedJournal loaded = JournalRecovery.load(data.files(), settings.directories());
             boolean understood = store.replay(loaded.earlier());
@@ -129,10 +141,16 @@ public final class FileOffsetStore implements OffsetStore {
     @Override
     public long store(PartitionSpec partition, ConsumerKey consumer, long offset) {
         Incarnation incarnation = Incarnation.of(partition);
-        table.requireRoom(incarnation, consumer);
-        ConsumerOffset before = table.get(incarnation, consumer);
-        boolean nameStored = before != null && before.consumer().name() != null;
-        return append(List.of(OffsetRecord.store(incarnation, nameStored ? consumer.named(null) : consumer, offset)));
+        journal.lock.lock();
+        try {
+            table.requireRoom(incarnation, consumer);
+            ConsumerOffset before = table.get(incarnation, consumer);
+            boolean nameStored = before != null && before.consumer().name() != null;
+            return append(
+                    List.of(OffsetRecord.store(incarnation, nameStored ? consumer.named(null) : consumer, offset)));
+        } finally {
+            journal.lock.unlock();
+        }
     }
 
     @Override
@@ -153,7 +171,13 @@ public final class FileOffsetStore implements OffsetStore {
     }
 
     private long append(List<OffsetRecord> records) {
-        return journal.append(List.of(OffsetRecord.encode(records)), () -> records.forEach(table::apply));
+        List<byte[]> parts = records.size() <= CHANGES_PER_RECORD_MAX
+                ? List.of(OffsetRecord.encode(records))
+                : records.stream()
+                        .gather(Gatherers.windowFixed(CHANGES_PER_RECORD_MAX))
+                        .map(OffsetRecord::encode)
+                        .toList();
+        return journal.append(parts, () -> records.forEach(table::apply));
     }
 
     @Override

@@ -4,9 +4,9 @@ package io.keptlog.storage.journal;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.storage.ClaimRecord;
 import io.keptlog.storage.ClaimRecords;
+import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.OffsetStore.ConsumerOffset;
 import io.keptlog.storage.journal.OffsetRecord.Incarnation;
 import java.util.Comparator;
@@ -39,11 +39,13 @@ final class OffsetTable {
 
     private final AtomicLong usedBytes = new AtomicLong();
     private final long maxBytes;
+    private final ConsumerLimit limit;
 
     /**
      * @param heapBytes maximum size of the heap; offsets may use an eighth of it
      */
-    OffsetTable(long heapBytes) {
+    OffsetTable(long heapBytes, ConsumerLimit limit) {
+        this.limit = limit;
         maxBytes = Math.min((long) CONSUMER_OFFSETS_MAX * CONSUMER_OFFSET_BYTES, heapBytes / 8);
     }
 
@@ -52,9 +54,16 @@ final class OffsetTable {
         return CONSUMER_OFFSET_BYTES + (name == null ? 0 : (long) CONSUMER_NAME_CHAR_BYTES * name.length());
     }
 
+    /**
+     * @throws KeptlogException INVALID_IDENTIFIER: the offset belongs to another name
+     */
     @Nullable
     ConsumerOffset get(Incarnation incarnation, ConsumerKey consumer) {
-        return stored.getOrDefault(incarnation, Map.of()).get(consumer);
+        ConsumerOffset found = stored.getOrDefault(incarnation, Map.of()).get(consumer);
+        if (found != null) {
+            consumer.requireOwnerOf(found.consumer());
+        }
+        return found;
     }
 
     @Nullable
@@ -111,19 +120,14 @@ final class OffsetTable {
      * Checks the limits for a new offset; an existing one can always be changed. Offsets beyond the limits, from an earlier version or a
      * larger heap, are kept.
      *
-     * @throws KeptlogException SERVER_BUSY when a limit is reached
+     * @throws KeptlogException TOO_MANY_CONSUMER_OFFSETS; SERVER_BUSY when the memory is used up
      */
     void requireRoom(Incarnation incarnation, ConsumerKey consumer) {
         Map<ConsumerKey, ConsumerOffset> offsets = stored.getOrDefault(incarnation, Map.of());
         if (offsets.containsKey(consumer)) {
             return;
         }
-        if (offsets.size() >= Limits.CONSUMER_OFFSETS_PER_PARTITION_MAX) {
-            throw new KeptlogException(
-                    ErrorCode.SERVER_BUSY,
-                    "A partition keeps the offsets of at most " + Limits.CONSUMER_OFFSETS_PER_PARTITION_MAX
-                            + " consumers; delete some.");
-        }
+        limit.requireRoomForAnother(offsets.size());
         if (usedBytes.get() + CONSUMER_OFFSET_BYTES > maxBytes) {
             throw new KeptlogException(
                     ErrorCode.SERVER_BUSY, "The server has no memory for the offsets of more consumers; delete some.");

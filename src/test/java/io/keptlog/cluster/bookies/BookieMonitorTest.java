@@ -22,6 +22,7 @@ import io.keptlog.domain.Durability;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.SyncTarget;
 import java.io.IOException;
@@ -246,6 +247,7 @@ class BookieMonitorTest {
                     "a partition",
                     policy,
                     monitor,
+                    ConsumerLimit.DEFAULT,
                     new AtomicLong(),
                     ledgerId -> fail("lost"))) {
                 var consumer = new ConsumerKey(ConsumerKey.Kind.CONSUMER, 1);

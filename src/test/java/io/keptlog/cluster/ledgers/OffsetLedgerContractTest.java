@@ -16,6 +16,7 @@ import io.keptlog.domain.Fault;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.OffsetStoreContract;
 import io.keptlog.storage.SyncTarget;
@@ -67,6 +68,7 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
                 partition,
                 QuorumPolicy.DEFAULT,
                 broker.monitor,
+                ConsumerLimit.DEFAULT,
                 numbers,
                 ledgerId -> fail("lost"));
     }
@@ -100,6 +102,7 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
                     "repeated",
                     QuorumPolicy.DEFAULT,
                     broker.monitor,
+                    ConsumerLimit.DEFAULT,
                     new AtomicLong(),
                     ledgerId -> fail("lost"))) {
                 assertThat(ledger.get(consumer, soon()).orElse(0)).isEqualTo(owner);
@@ -234,5 +237,26 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
 
         @Override
         public void close() {}
+    }
+
+    @Test
+    void moreOffsetsThanFitIntoOneEntryReachTheNextOwners() {
+        int consumers = 12_000;
+        for (int owner = 0; owner < 3; owner++) {
+            try (var ledger = new OffsetLedger(
+                    broker.client,
+                    broker.metadata,
+                    "many",
+                    QuorumPolicy.DEFAULT,
+                    broker.monitor,
+                    new ConsumerLimit(consumers),
+                    new AtomicLong(),
+                    ledgerId -> fail("lost"))) {
+                for (int id = 0; owner == 0 && id < consumers; id++) {
+                    ledger.store(new ConsumerKey(ConsumerKey.Kind.CONSUMER, id, "x".repeat(255)), id, soon());
+                }
+                assertThat(ledger.list(soon())).hasSize(consumers);
+            }
+        }
     }
 }

@@ -12,6 +12,7 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.storage.ConsumerLimit;
 import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
@@ -69,6 +70,7 @@ class UnconfirmedOffsetTest {
                 "partition",
                 policy,
                 broker.monitor,
+                ConsumerLimit.DEFAULT,
                 new AtomicLong(),
                 ledgerId -> fail("lost"));
     }

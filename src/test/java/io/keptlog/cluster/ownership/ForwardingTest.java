@@ -9,12 +9,15 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.keptlog.cluster.BookKeeperStore;
 import io.keptlog.cluster.LocalCluster;
+import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Identifier;
 import io.keptlog.domain.PartitionRef;
+import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.PartitionLog;
 import java.nio.file.Path;
 import java.util.Map;
-import java.util.function.Consumer;
+import java.util.function.BiConsumer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -25,14 +28,14 @@ class ForwardingTest {
     @TempDir
     Path directory;
 
-    private void withTwoBrokers(String peerHost, Consumer<PartitionLog> check) throws Exception {
+    private void withTwoBrokers(String peerHost, BiConsumer<PartitionLog, OffsetStore> check) throws Exception {
         try (var cluster = new LocalCluster(directory, 2)) {
             cluster.usePeerHost(peerHost);
             try (BookKeeperStore first = cluster.openBroker("first");
                     BookKeeperStore second = cluster.openBroker("second")) {
                 LocalCluster.awaitEachOther(first, second);
                 PartitionRef ownedByFirst = LocalCluster.createTopic(first, 1, Map.of());
-                check.accept(LocalCluster.log(second, ownedByFirst));
+                check.accept(LocalCluster.log(second, ownedByFirst), second.offsets());
             }
         }
     }
@@ -40,18 +43,24 @@ class ForwardingTest {
     @Test
     void brokersReachEachOtherOverIpv6() throws Exception {
         assumeTrue(LocalCluster.hasIpv6());
-        withTwoBrokers("::1", log -> {
+        withTwoBrokers("::1", (log, offsets) -> {
             append(log, "message");
             assertThat(readAll(log, 0)).containsExactly("message");
         });
     }
 
     @Test
-    void aBatchThatIsTooLargeForAMessageBetweenBrokersIsRefusedAsTooLarge() throws Exception {
-        withTwoBrokers("127.0.0.1", log -> {
+    void aHugeBatchAndACollidingConsumerAreRefusedAsTheOwnerRefusesThem() throws Exception {
+        withTwoBrokers("127.0.0.1", (log, offsets) -> {
             String half = "x".repeat(17 << 20);
             refused(ErrorCode.PAYLOAD_TOO_LARGE, () -> append(log, half, half));
             assertThat(log.status().endOffset()).isZero();
+
+            ConsumerKey second = ConsumerKey.consumer(new Identifier.Name("worker-169225"));
+            offsets.store(log.spec(), ConsumerKey.consumer(new Identifier.Name("worker-45247")), 2);
+            refused(ErrorCode.INVALID_IDENTIFIER, () -> offsets.get(log.spec(), second));
+            refused(ErrorCode.INVALID_IDENTIFIER, () -> offsets.store(log.spec(), second, 0));
+            refused(ErrorCode.INVALID_IDENTIFIER, () -> offsets.delete(log.spec(), second));
         });
     }
 }

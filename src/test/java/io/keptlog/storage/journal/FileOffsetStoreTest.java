@@ -14,6 +14,7 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.RecoveryReport.Action;
 import io.keptlog.domain.RecoveryReport.Found;
+import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.OffsetStoreContract;
 import io.keptlog.storage.file.DurableFiles;
@@ -519,7 +520,7 @@ class FileOffsetStoreTest extends OffsetStoreContract {
 
     @Test
     void offsetsTakeAnEighthOfTheHeapAndThoseThatAreThereCanBeChanged() {
-        var table = new OffsetTable(8 * 100 * 3);
+        var table = new OffsetTable(8 * 100 * 3, ConsumerLimit.DEFAULT);
         for (int partition = 0; partition < 3; partition++) {
             table.requireRoom(incarnation(partition), consumer(1));
             table.apply(OffsetRecord.store(incarnation(partition), consumer(1), 5));

@@ -3,6 +3,7 @@ package io.keptlog.storage.journal;
 
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.StoreObserver;
+import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.FaultyFiles;
 import io.keptlog.storage.file.SimulatedFiles;
@@ -55,7 +56,8 @@ final class JournalMachine implements AutoCloseable {
                 data,
                 reports,
                 ENVIRONMENT,
-                FileOffsetStore.settings(data).withCompactBytes(compactBytes).withFlushAgeMillis(flushAgeMillis));
+                FileOffsetStore.settings(data).withCompactBytes(compactBytes).withFlushAgeMillis(flushAgeMillis),
+                ConsumerLimit.DEFAULT);
     }
 
     void stop() {

@@ -2,6 +2,7 @@
 package io.keptlog.storage.journal;
 
 import io.keptlog.domain.StoreObserver;
+import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.RecoveryReports;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.journal.Journal.JournalEnvironment;
@@ -39,6 +40,7 @@ public final class SmallJournals {
                 environment,
                 FileOffsetStore.settings(data)
                         .withCompactBytes(OFFSETS_COMPACT_BYTES)
-                        .withFlushAgeMillis(flushAgeMillis));
+                        .withFlushAgeMillis(flushAgeMillis),
+                ConsumerLimit.DEFAULT);
     }
 }
