@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import static io.keptlog.claims.ClaimsNode.USER;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
+import io.keptlog.domain.claims.Grant;
+import io.keptlog.domain.claims.GroupOptions.Order;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/**
+ * Random workers, some of them stale, with kills, power cuts, resets and a wall clock that jumps. A seed repeats its calls, though not the moments at which
+ * the journal compacts. {@code -Dclaims.histories=N} runs more of them.
+ */
+class ClaimHistoryTest {
+    private static final int STEPS = 1_500;
+
+    static IntStream seeds() {
+        return IntStream.range(0, Integer.getInteger("claims.histories", 18));
+    }
+
+    @ParameterizedTest
+    @MethodSource("seeds")
+    void noMessageIsSkippedOrUnderTwoLeasesAndEachKeyStaysInOrder(int seed) {
+        Order order = Order.values()[seed % 3];
+        Durability level = Durability.values()[seed / 3 % 2];
+        try (var node = new ClaimsNode(
+                seed,
+                level,
+                TestOptions.group(
+                        "order",
+                        order,
+                        "maxDeliveries",
+                        3,
+                        "pauseAfter",
+                        0,
+                        "deadLetterTopic",
+                        TestOptions.DEAD_LETTERS))) {
+            new History(node, new ClaimsModel(order, node.keys), new Random(seed), level).run();
+        }
+    }
+
+    private static final class History {
+        private final ClaimsNode node;
+        private final ClaimsModel model;
+        private final Random random;
+        private final Durability level;
+        private final List<Grant> claims = new ArrayList<>();
+
+        History(ClaimsNode node, ClaimsModel model, Random random, Durability level) {
+            this.node = node;
+            this.model = model;
+            this.random = random;
+            this.level = level;
+        }
+
+        void run() {
+            for (int step = 0; step < STEPS; step++) {
+                act();
+                check();
+            }
+            node.deadLetterTopicFails = false;
+            for (int round = 0; round < 10_000 && node.progress().lag() > 0; round++) {
+                Grant claim = claim(50);
+                if (claim.isEmpty()) {
+                    node.passes(60_000);
+                    node.tick();
+                } else {
+                    node.ack(claim);
+                    model.acknowledged(
+                            claim, LongStream.of(claim.offsets()).boxed().toList(), node.millis);
+                }
+                check();
+            }
+            node.restart(false);
+            assertThat(node.storedOffset()).isEqualTo(node.keys.size() - 1);
+        }
+
+        private void check() {
+            node.deadLetters.forEach(letter -> model.deadLetter(letter.offset()));
+            node.deadLetters.clear();
+            model.storedOffset(node.storedOffset());
+        }
+
+        private void act() {
+            int dice = random.nextInt(1_000);
+            if (dice < 150) {
+                node.produce(random.ints(1 + random.nextInt(6), 0, 8)
+                        .mapToObj(key -> key == 0 ? null : "k" + key)
+                        .toArray(String[]::new));
+            } else if (dice < 480) {
+                claim(1 + random.nextInt(6));
+            } else if (dice < 880 && !claims.isEmpty()) {
+                answer(claims.get(Math.max(0, claims.size() - 1 - random.nextInt(random.nextInt(10) == 0 ? 40 : 3))));
+            } else if (dice < 975) {
+                node.passes(random.nextInt(3_000));
+                node.tick();
+            } else if (dice < 985) {
+                node.wallMillis += random.nextLong(-86_400_000, 86_400_000);
+                node.deadLetterTopicFails = random.nextInt(4) == 0;
+            } else {
+                disturb();
+            }
+        }
+
+        private Grant claim(int max) {
+            Grant claim = node.call(new ClaimCall.Claim(USER, max, Long.MAX_VALUE, 1_000L * (1 + random.nextInt(5))));
+            if (!claim.isEmpty()) {
+                check();
+                model.claimed(claim, node.millis);
+                claims.add(claim);
+            }
+            return claim;
+        }
+
+        private void answer(Grant claim) {
+            List<Long> some = LongStream.of(claim.offsets())
+                    .filter(offset -> random.nextInt(8) > 0)
+                    .boxed()
+                    .toList();
+            int dice = random.nextInt(10);
+            try {
+                if (dice < 6) {
+                    node.call(new ClaimCall.Acknowledge(USER, claim.token(), some));
+                    model.acknowledged(claim, some, node.millis);
+                } else if (dice < 7) {
+                    long lease = 1_000L * (1 + random.nextInt(9));
+                    node.call(new ClaimCall.Extend(USER, claim.token(), lease));
+                    model.extended(claim, node.millis + lease);
+                } else {
+                    node.call(new ClaimCall.Release(USER, claim.token(), Outcome.values()[dice - 7], some, null, null));
+                    model.released(claim, some);
+                }
+            } catch (KeptlogException e) {
+                assertThat(e.code())
+                        .isIn(ErrorCode.CLAIM_EXPIRED, ErrorCode.ACK_OUT_OF_ORDER, ErrorCode.INVALID_OFFSET);
+            }
+        }
+
+        private void disturb() {
+            switch (random.nextInt(7)) {
+                case 0 -> node.restart(random.nextBoolean());
+                case 1, 2 -> node.kill();
+                case 3 -> {
+                    if (!node.keys.isEmpty()) {
+                        long offset = Math.max(0, node.storedOffset() - random.nextInt(20));
+                        long end = node.offsets.store(node.spec, ClaimsNode.GROUP, offset);
+                        node.offsets.syncTarget(node.spec).awaitPersisted(end, Deadline.inMillis(60_000));
+                        model.reset(offset);
+                    }
+                }
+                default -> {
+                    int kept = Math.max(0, node.keys.size() - random.nextInt(30));
+                    node.cutPower(kept);
+                    model.powerCut(kept, level == Durability.PERSISTED);
+                }
+            }
+        }
+    }
+
+    @Test
+    void theModelRejectsHistoriesThatAreBrokenOnPurpose() {
+        var model = new ClaimsModel(Order.KEY, List.of("a", "a", "b", "c"));
+        assertThatThrownBy(() -> model.claimed(grant(1, 1), 0)).hasMessage("1 overtakes 0");
+        model.claimed(grant(2, 2), 0);
+        assertThatThrownBy(() -> model.claimed(grant(3, 2), 1_000)).hasMessageContaining("under a running lease");
+        model.claimed(grant(4, 2), 1_001);
+        assertThatThrownBy(() -> model.acknowledged(grant(2, 2), List.of(2L), 1_002))
+                .hasMessageContaining("stale worker");
+        model.acknowledged(grant(5, 3), List.of(3L), 0);
+        assertThatThrownBy(() -> model.claimed(grant(6, 3), 9_000)).hasMessageContaining("comes again");
+        assertThatThrownBy(() -> model.storedOffset(0)).hasMessageContaining("skips a message");
+    }
+
+    private static Grant grant(long token, long offset) {
+        return new Grant(token, 1_000, new long[] {offset}, new int[] {1}, List.of());
+    }
+}

@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.keptlog.domain.ConsumerKey;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
+import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
+import io.keptlog.domain.claims.Grant;
+import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.Progress;
+import io.keptlog.domain.claims.Progress.DeadLetter;
+import io.keptlog.domain.claims.Settled;
+import io.keptlog.domain.message.BatchBuilder;
+import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
+import io.keptlog.durability.DurabilityStrategy.PersistedStrategy;
+import io.keptlog.durability.DurabilityStrategy.ReplicatedStrategy;
+import io.keptlog.storage.InMemoryCatalog;
+import io.keptlog.storage.InMemoryPartitionLog;
+import io.keptlog.storage.InMemoryReports;
+import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.file.DataDirectory;
+import io.keptlog.storage.file.SimulatedFiles;
+import io.keptlog.storage.journal.FileOffsetStore;
+import io.keptlog.storage.journal.SmallJournals;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+
+/**
+ * One group on one partition, with the real journal on a simulated disk, a log in memory, and clocks that the test turns. It can be stopped, killed and cut
+ * off from power.
+ */
+final class ClaimsNode implements AutoCloseable, GroupActions {
+    static final int USER = 7;
+    static final long LEASE = 30_000;
+    static final ConsumerKey GROUP = new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, 0);
+    private static final BufferPool POOL = new BufferPool();
+
+    final InMemoryCatalog catalog = new InMemoryCatalog();
+    final PartitionSpec spec;
+    /** The key of each message in the log; null for none. */
+    final List<String> keys = new ArrayList<>();
+
+    final List<DeadLetter> deadLetters = new ArrayList<>();
+    InMemoryPartitionLog log;
+    FileOffsetStore offsets;
+    boolean deadLetterTopicFails;
+    long memoryBytes = 1L << 30;
+    long millis = 1;
+    long wallMillis = 1_800_000_000_000L;
+
+    private final Random random;
+    private SimulatedFiles disk;
+    private DataDirectory data;
+    private ClaimKeeper keeper;
+    private int boots;
+
+    ClaimsNode(long seed, Durability ofOffsets, GroupOptions options) {
+        random = new Random(seed);
+        disk = new SimulatedFiles(seed, SimulatedFiles.Options.HARSH);
+        TopicOptions plain = TopicOptions.DEFAULT;
+        catalog.change(state -> new CatalogChange.StreamCreated(0, 1, "shop", Map.of()));
+        catalog.change(state -> new CatalogChange.TopicCreated(
+                0, 0, 1, "orders", TestOptions.withOffsets(plain, ofOffsets), List.of(new PartitionEntry(0, 1, 99))));
+        catalog.change(state -> new CatalogChange.GroupCreated(0, 0, new GroupEntry(0, 1, "billing", options, true)));
+        spec = catalog.state().findTopic(0, 0).specs().getFirst();
+        log = new InMemoryPartitionLog(spec, () -> wallMillis * 1_000);
+        start();
+    }
+
+    private void start() {
+        data = DataDirectory.open(disk, SimulatedFiles.ROOT.resolve("data"), InstantSource.system());
+        offsets = new SmallJournals(Thread.ofVirtual().factory(), InstantSource.system())
+                .offsets(data, new InMemoryReports(), 3_600_000);
+        offsets.clamp(spec, log.status().firstOffset(), log.status().endOffset());
+        keeper = new ClaimKeeper(new ClaimEnvironment(
+                catalog,
+                new DurabilityStrategies(new ReplicatedStrategy(), new PersistedStrategy()),
+                () -> this,
+                () -> new Now(millis, wallMillis),
+                () -> random,
+                "boot " + boots,
+                memoryBytes,
+                Duration.ofMinutes(1)));
+    }
+
+    void restart(boolean alsoTheMachine) {
+        keeper.close();
+        offsets.close();
+        data.close();
+        boots += alsoTheMachine ? 1 : 0;
+        start();
+    }
+
+    void kill() {
+        disk = disk.processKill();
+        abandon();
+        start();
+    }
+
+    /** @param kept the log loses the messages from this offset on */
+    void cutPower(int kept) {
+        disk = disk.powerCut(random);
+        abandon();
+        boots++;
+        List<String> left = new ArrayList<>(keys.subList(0, kept));
+        keys.clear();
+        log = new InMemoryPartitionLog(spec, () -> wallMillis * 1_000);
+        if (kept > 0) {
+            produce(left.toArray(String[]::new));
+        }
+        start();
+    }
+
+    private void abandon() {
+        try {
+            offsets.close();
+        } catch (KeptlogException diskIsOff) {
+            if (diskIsOff.code() != ErrorCode.SYNC_FAILED) {
+                throw diskIsOff;
+            }
+        }
+    }
+
+    @Override
+    public void close() {
+        abandon();
+    }
+
+    void passes(long time) {
+        millis += time;
+        wallMillis += time;
+    }
+
+    void tick() {
+        keeper.tick();
+    }
+
+    GroupOptions options() {
+        return catalog.state().findTopic(0, 0).groups().get(0).options();
+    }
+
+    void set(GroupOptions options) {
+        catalog.change(state -> new CatalogChange.GroupUpdated(
+                0, 0, state.findTopic(0, 0).groups().get(0).with(options)));
+    }
+
+    /** One message of ten bytes for each key. */
+    void produce(String... newKeys) {
+        try (var batch = new BatchBuilder(POOL, 1024)) {
+            for (String key : newKeys) {
+                batch.attributes(EventAttributes.NONE.withKey(key == null ? null : key.getBytes(UTF_8)));
+                batch.begin();
+                batch.payload(new byte[10], 0, 10);
+                batch.end(0, 1, 0);
+            }
+            log.append(batch.build(), Deadline.inMillis(60_000));
+        }
+        keys.addAll(Arrays.asList(newKeys));
+    }
+
+    <R> R call(ClaimCall<R> call) {
+        return call(call, Deadline.inMillis(60_000));
+    }
+
+    <R> R call(ClaimCall<R> call, Deadline deadline) {
+        return keeper.call(log, offsets.claims(spec, 0), 0, call, deadline);
+    }
+
+    Grant claim(int max) {
+        return call(new ClaimCall.Claim(USER, max, Long.MAX_VALUE, LEASE));
+    }
+
+    Settled ack(Grant claim, Long... some) {
+        return call(new ClaimCall.Acknowledge(USER, claim.token(), some.length == 0 ? null : List.of(some)));
+    }
+
+    Settled release(Grant claim, Outcome outcome, Long... some) {
+        return call(new ClaimCall.Release(
+                USER, claim.token(), outcome, some.length == 0 ? null : List.of(some), null, null));
+    }
+
+    Progress progress() {
+        return call(new ClaimCall.Inspect());
+    }
+
+    long storedOffset() {
+        return offsets.get(spec, GROUP).orElse(-1);
+    }
+
+    @Override
+    public int copyDeadLetters(TopicEntry topic, GroupEntry group, PartitionLog source, List<DeadLetter> letters) {
+        if (deadLetterTopicFails) {
+            throw new KeptlogException(ErrorCode.NO_SPACE, "the disk is full");
+        }
+        deadLetters.addAll(letters);
+        return letters.size();
+    }
+
+    @Override
+    public void pause(TopicEntry topic, GroupEntry group, String reason) {
+        set(group.options().pausedBecause(reason));
+    }
+}
