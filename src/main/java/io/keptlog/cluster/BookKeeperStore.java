@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster;
 
+import io.keptlog.claims.ClaimKeeper;
+import io.keptlog.claims.ClaimRouter;
 import io.keptlog.cluster.ClusterSettings.PeerEndpoint;
 import io.keptlog.cluster.bookies.BookieMonitor;
 import io.keptlog.cluster.bookies.BookieRacks;
@@ -14,6 +16,7 @@ import io.keptlog.cluster.metadata.ClusterReports;
 import io.keptlog.cluster.metadata.SharedSecrets;
 import io.keptlog.cluster.ownership.Brokers;
 import io.keptlog.cluster.ownership.Brokers.Broker;
+import io.keptlog.cluster.ownership.ClusterClaims;
 import io.keptlog.cluster.ownership.ClusterLogs;
 import io.keptlog.cluster.ownership.ClusterOffsets;
 import io.keptlog.cluster.ownership.OwnershipBalancer;
@@ -85,6 +88,7 @@ public final class BookKeeperStore implements AutoCloseable {
     private final OwnershipBalancer balancer;
     private final ClusterLogs logs;
     private final ClusterOffsets offsets;
+    private final ClusterClaims claims;
     private final PeerServer peerServer;
     private final PeerClient peers;
     private final ReplicaAuditor auditor;
@@ -134,6 +138,7 @@ public final class BookKeeperStore implements AutoCloseable {
         logs = new ClusterLogs(
                 catalog, storage, ownership, router, handover, peers, readMemory.unread(), balancer::wake);
         offsets = new ClusterOffsets(ownership, router, peers, settings.writeTimeout());
+        claims = new ClusterClaims(ownership, router, peers);
 
         var settled = Duration.ofSeconds(settings.addTimeoutSeconds());
         auditor = new ReplicaAuditor(
@@ -208,7 +213,7 @@ public final class BookKeeperStore implements AutoCloseable {
         catalog.refresh();
         catalog.prepare();
         bookieMonitor.start();
-        peerServer.start(new PeerService(new ServedPartitions(catalog, ownership), auditor::result));
+        peerServer.start(new PeerService(new ServedPartitions(catalog, ownership, claims), auditor::result));
         metadata.onChange(this::changed);
         // Before the first request, so that a new cluster or the last upgraded broker refuses none.
         catalog.raiseFormat(brokers.catalogFormat());
@@ -338,6 +343,11 @@ public final class BookKeeperStore implements AutoCloseable {
 
     public OffsetStore offsets() {
         return offsets;
+    }
+
+    /** @param keeper carries out the calls for the partitions of this broker */
+    public ClaimRouter claims(ClaimKeeper keeper) {
+        return claims.servedBy(keeper);
     }
 
     public RecoveryReports reports() {

@@ -14,6 +14,7 @@ import java.time.InstantSource;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
@@ -24,8 +25,37 @@ import org.springframework.context.annotation.Import;
 class ClaimsConfiguration {
     private static final int HEAP_PART = 4;
 
-    /** {@link ServerLifecycle} closes it before the offsets. */
-    @Bean(initMethod = "start", destroyMethod = "")
+    /** Stops after the web server, and before {@link ServerLifecycle} closes the offsets. */
+    @Bean
+    SmartLifecycle claimsLifecycle(ClaimKeeper keeper) {
+        return new SmartLifecycle() {
+            private volatile boolean running;
+
+            @Override
+            public void start() {
+                keeper.start();
+                running = true;
+            }
+
+            @Override
+            public void stop() {
+                running = false;
+                keeper.close();
+            }
+
+            @Override
+            public boolean isRunning() {
+                return running;
+            }
+
+            @Override
+            public int getPhase() {
+                return 1;
+            }
+        };
+    }
+
+    @Bean(destroyMethod = "")
     ClaimKeeper claimKeeper(
             Catalog catalog,
             DurabilityStrategies strategies,

@@ -4,6 +4,8 @@ package io.keptlog.config;
 import io.grpc.TlsChannelCredentials;
 import io.grpc.TlsServerCredentials;
 import io.keptlog.access.SigningKey;
+import io.keptlog.claims.ClaimKeeper;
+import io.keptlog.claims.ClaimRouter;
 import io.keptlog.cluster.BookKeeperStore;
 import io.keptlog.cluster.ClusterSettings;
 import io.keptlog.cluster.ClusterSettings.PeerEndpoint;
@@ -29,10 +31,12 @@ import org.springframework.boot.ssl.SslBundles;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Import;
 import org.springframework.core.env.Environment;
 
 /** The store of a cluster, used instead of {@link FileStoreConfiguration} when {@link #METADATA_URI} is set. */
 @Configuration(proxyBeanMethods = false)
+@Import(ClaimsConfiguration.class)
 public class ClusterConfiguration {
     public static final String METADATA_URI = "keptlog.cluster.metadata-uri";
 
@@ -147,6 +151,11 @@ public class ClusterConfiguration {
     @Bean
     OffsetStore offsetStore(BookKeeperStore store) {
         return store.offsets();
+    }
+
+    @Bean
+    ClaimRouter claimRouter(BookKeeperStore store, ClaimKeeper keeper) {
+        return store.claims(keeper);
     }
 
     @Bean

@@ -2,10 +2,14 @@
 package io.keptlog.config;
 
 import io.keptlog.access.SigningKey;
+import io.keptlog.claims.ClaimKeeper;
+import io.keptlog.claims.ClaimRouter;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.metrics.StoreMeters;
+import io.keptlog.service.LocalClaims;
+import io.keptlog.service.OpenLogs;
 import io.keptlog.storage.PartitionLogs;
 import io.keptlog.storage.RecoveryReports.QuarantineFiles;
 import io.keptlog.storage.file.DataDirectory;
@@ -26,6 +30,7 @@ import java.util.List;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.DependsOn;
+import org.springframework.context.annotation.Import;
 
 /**
  * The store of a single node. Its beans open it in the order of their dependencies, before the first request: data directory (lock,
@@ -33,6 +38,7 @@ import org.springframework.context.annotation.DependsOn;
  * reverse order what was opened.
  */
 @Configuration(proxyBeanMethods = false)
+@Import(ClaimsConfiguration.class)
 public class FileStoreConfiguration {
     @Bean
     FileLayer fileLayer() {
@@ -104,6 +110,11 @@ public class FileStoreConfiguration {
                                 .toList(),
                         List.copyOf(state.removals()),
                         catalog.faults().isEmpty()));
+    }
+
+    @Bean
+    ClaimRouter claimRouter(OpenLogs logs, FileOffsetStore offsets, ClaimKeeper keeper) {
+        return new LocalClaims(logs, offsets::claims, keeper);
     }
 
     @Bean

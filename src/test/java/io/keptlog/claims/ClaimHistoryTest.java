@@ -36,8 +36,8 @@ class ClaimHistoryTest {
     @ParameterizedTest
     @MethodSource("seeds")
     void noMessageIsSkippedOrUnderTwoLeasesAndEachKeyStaysInOrder(int seed) {
-        Order order = Order.values()[seed % 3];
-        Durability level = Durability.values()[seed / 3 % 2];
+        Order order = List.of(Order.values()).get(seed % 3);
+        Durability level = List.of(Durability.values()).get(seed / 3 % 2);
         try (var node = new ClaimsNode(
                 seed,
                 level,
@@ -142,7 +142,8 @@ class ClaimHistoryTest {
                     node.call(new ClaimCall.Extend(USER, claim.token(), lease));
                     model.extended(claim, node.millis + lease);
                 } else {
-                    node.call(new ClaimCall.Release(USER, claim.token(), Outcome.values()[dice - 7], some, null, null));
+                    node.call(new ClaimCall.Release(
+                            USER, claim.token(), List.of(Outcome.values()).get(dice - 7), some, null, null));
                     model.released(claim, some);
                 }
             } catch (KeptlogException e) {

@@ -15,7 +15,8 @@ import java.util.stream.LongStream;
 
 /** Judges a history of claims from what the workers were told, without looking into the server. Throws an AssertionError at the first broken promise. */
 final class ClaimsModel {
-    private record Lease(long token, long untilMillis) {}
+    /** @param known false after a power cut, which the server may not remember it through */
+    private record Lease(long token, long untilMillis, boolean known) {}
 
     private final Order order;
     private final List<String> keys;
@@ -57,12 +58,12 @@ final class ClaimsModel {
             taken.add((int) offset);
         }
         LongStream.of(claim.offsets())
-                .forEach(offset -> leases.put(offset, new Lease(claim.token(), nowMillis + claim.leaseMillis())));
+                .forEach(offset -> leases.put(offset, new Lease(claim.token(), nowMillis + claim.leaseMillis(), true)));
     }
 
     void extended(Grant claim, long untilMillis) {
         leases.replaceAll(
-                (offset, lease) -> lease.token == claim.token() ? new Lease(lease.token, untilMillis) : lease);
+                (offset, lease) -> lease.token == claim.token() ? new Lease(lease.token, untilMillis, true) : lease);
     }
 
     /** The worker gives up these messages, and the later ones of their keys. */
@@ -80,7 +81,7 @@ final class ClaimsModel {
     void acknowledged(Grant claim, List<Long> offsets, long nowMillis) {
         for (long offset : offsets) {
             Lease lease = leases.remove(offset);
-            if (lease != null && lease.token != claim.token() && lease.untilMillis >= nowMillis) {
+            if (lease != null && lease.known && lease.token != claim.token() && lease.untilMillis >= nowMillis) {
                 throw new AssertionError("a stale worker has acknowledged " + offset);
             }
             handled.set((int) offset);
@@ -103,6 +104,7 @@ final class ClaimsModel {
     /** @param acknowledgementsKept whether they were persisted */
     void powerCut(int logEnd, boolean acknowledgementsKept) {
         leases.keySet().removeIf(offset -> offset >= logEnd);
+        leases.replaceAll((offset, lease) -> new Lease(lease.token, lease.untilMillis, false));
         handled.clear(logEnd, Integer.MAX_VALUE);
         certain.clear(acknowledgementsKept ? logEnd : 0, Integer.MAX_VALUE);
     }

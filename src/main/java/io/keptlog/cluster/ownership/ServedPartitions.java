@@ -5,10 +5,12 @@ import io.keptlog.cluster.ledgers.OffsetLedger;
 import io.keptlog.cluster.metadata.ClusterCatalog;
 import io.keptlog.cluster.peer.LocalPartitions;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
+import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.storage.PartitionLog;
 import java.util.List;
 
@@ -16,8 +18,10 @@ import java.util.List;
 public final class ServedPartitions implements LocalPartitions {
     private final ClusterCatalog catalog;
     private final PartitionOwnership ownership;
+    private final ClusterClaims claims;
 
-    public ServedPartitions(ClusterCatalog catalog, PartitionOwnership ownership) {
+    public ServedPartitions(ClusterCatalog catalog, PartitionOwnership ownership, ClusterClaims claims) {
+        this.claims = claims;
         this.catalog = catalog;
         this.ownership = ownership;
     }
@@ -53,6 +57,11 @@ public final class ServedPartitions implements LocalPartitions {
     @Override
     public OffsetLedger offsets(PartitionRef ref, long incarnation) {
         return ownership.acquireForRead(spec(ref, incarnation)).offsets();
+    }
+
+    @Override
+    public <R> R claims(PartitionRef ref, long incarnation, int groupId, ClaimCall<R> call, Deadline deadline) {
+        return claims.callHere(spec(ref, incarnation), groupId, call, deadline);
     }
 
     @Override

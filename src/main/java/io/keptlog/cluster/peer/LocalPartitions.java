@@ -3,8 +3,10 @@ package io.keptlog.cluster.peer;
 
 import io.keptlog.cluster.ledgers.OffsetLedger;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
+import io.keptlog.domain.Deadline;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.storage.PartitionLog;
 import java.util.List;
 
@@ -22,6 +24,8 @@ public interface LocalPartitions {
     KeptlogException current(KeptlogException refusal);
 
     OffsetLedger offsets(PartitionRef ref, long incarnation);
+
+    <R> R claims(PartitionRef ref, long incarnation, int groupId, ClaimCall<R> call, Deadline deadline);
 
     /** Another broker has changed the catalog: what is asked for from now on may be new. */
     void catalogChanged();

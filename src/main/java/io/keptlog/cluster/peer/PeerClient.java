@@ -36,6 +36,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.HostPort;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
@@ -312,6 +313,13 @@ public final class PeerClient implements AutoCloseable {
                 .stream()
                 .map(o -> new OffsetStore.ConsumerOffset(PeerCodec.consumer(o.getConsumer()), o.getOffset()))
                 .toList();
+    }
+
+    public <R> R claims(String address, PartitionSpec spec, int groupId, ClaimCall<R> call, Deadline deadline) {
+        boolean write = call instanceof ClaimCall.Claim || call instanceof ClaimCall.Settling;
+        return ClaimCodec.reply(
+                call(address, PeerGrpc.getClaimsMethod(), ClaimCodec.request(spec, groupId, call), deadline, write),
+                call);
     }
 
     public List<LedgerReplication> ledgers(String address, PartitionSpec spec, Deadline deadline) {

@@ -7,6 +7,7 @@ import io.grpc.stub.StreamObserver;
 import io.keptlog.cluster.ledgers.OffsetLedger;
 import io.keptlog.cluster.peer.proto.AppendReply;
 import io.keptlog.cluster.peer.proto.AppendRequest;
+import io.keptlog.cluster.peer.proto.ClaimsRequest;
 import io.keptlog.cluster.peer.proto.ConsumerOffset;
 import io.keptlog.cluster.peer.proto.ConsumerOffsetRequest;
 import io.keptlog.cluster.peer.proto.ConsumerOffsets;
@@ -232,6 +233,20 @@ public final class PeerService extends PeerGrpc.PeerImplBase {
                     .setOffset(o.offset()));
             return all.build();
         });
+    }
+
+    @Override
+    public void claims(ClaimsRequest request, StreamObserver<Report> reply) {
+        Deadline deadline = deadline();
+        Partition partition = request.getPartition();
+        answer(
+                reply,
+                () -> ClaimCodec.reply(partitions.claims(
+                        PeerCodec.ref(partition),
+                        partition.getIncarnation(),
+                        request.getGroupId(),
+                        ClaimCodec.call(request),
+                        deadline)));
     }
 
     // --- for operators ---

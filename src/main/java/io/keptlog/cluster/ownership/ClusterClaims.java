@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ownership;
+
+import io.keptlog.claims.ClaimKeeper;
+import io.keptlog.claims.ClaimRouter;
+import io.keptlog.cluster.peer.PeerClient;
+import io.keptlog.cluster.support.ClusterErrors;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.Grant;
+import io.keptlog.domain.claims.Settled;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** Takes the calls of groups to the owner of their partition, which keeps the claims in the ledger of its consumer offsets. Thread-safe. */
+public final class ClusterClaims implements ClaimRouter {
+    /** Refusals that no bookie was asked about, and that another owner could contradict. */
+    private static final Set<ErrorCode> FROM_MEMORY =
+            Set.of(ErrorCode.CLAIM_EXPIRED, ErrorCode.ACK_OUT_OF_ORDER, ErrorCode.INVALID_OFFSET, ErrorCode.NOT_FOUND);
+
+    private final PartitionOwnership ownership;
+    private final PartitionRouter router;
+    private final PeerClient peers;
+    private volatile @Nullable ClaimKeeper keeper;
+
+    public ClusterClaims(PartitionOwnership ownership, PartitionRouter router, PeerClient peers) {
+        this.ownership = ownership;
+        this.router = router;
+        this.peers = peers;
+    }
+
+    /** The keeper needs the cluster's catalog, so it is built after the store. Until then, other brokers are told to try again. */
+    public ClaimRouter servedBy(ClaimKeeper here) {
+        keeper = here;
+        return this;
+    }
+
+    @Override
+    public <R> R call(PartitionSpec partition, int groupId, ClaimCall<R> call, Deadline deadline) {
+        try {
+            return router.callOwner(
+                    partition,
+                    deadline,
+                    owned -> callHere(partition, groupId, call, deadline),
+                    address -> peers.claims(address, partition, groupId, call, deadline));
+        } catch (KeptlogException e) {
+            throw e.code() == ErrorCode.PRODUCE_TIMEOUT
+                    ? KeptlogException.causedBy(e, ErrorCode.OFFSET_WRITE_TIMEOUT, e.reason())
+                    : e;
+        }
+    }
+
+    <R> R callHere(PartitionSpec partition, int groupId, ClaimCall<R> call, Deadline deadline) {
+        ClaimKeeper here = keeper;
+        if (here == null) {
+            throw ClusterErrors.notPrimary("This broker is still starting.");
+        }
+        OwnedPartition owned = ownership.acquireForRead(partition);
+        try {
+            R reply = here.call(owned.log(), owned.offsets().claims(groupId), groupId, call, deadline);
+            // What the ack quorum has confirmed stands, whoever owns the partition by now.
+            boolean confirmed = reply instanceof Settled || (reply instanceof Grant grant && !grant.isEmpty());
+            return confirmed ? reply : ownership.current(reply);
+        } catch (KeptlogException e) {
+            if (FROM_MEMORY.contains(e.code())) {
+                ownership.current(owned);
+            }
+            throw e;
+        }
+    }
+}
