@@ -19,7 +19,7 @@ public interface PartitionLog {
     /**
      * Appends a batch. Wait on the result until the batch is as durable as you need.
      *
-     * @throws io.keptlog.domain.KeptlogException PARTITION_FENCED, NO_SPACE, TRANSIENT_NOT_ACCEPTED (the deadline passed before the
+     * @throws io.keptlog.domain.KeptlogException PARTITION_FENCED, NO_SPACE, SERVER_BUSY, TRANSIENT_NOT_ACCEPTED (the deadline passed before the
      *     write), PARTITION_NOT_FOUND (the log was deleted), SEQUENCE_GAP, PRODUCER_FENCED, OFFSET_MISMATCH,
      *     SHUTTING_DOWN: nothing was stored.
      *     SYNC_FAILED: a write failed and could not be undone; the batch may be stored

@@ -19,7 +19,7 @@ public interface PartitionLogs extends AutoCloseable {
     /**
      * Creates the files of new partitions on stable storage. Afterwards the catalog may name the partitions. May be repeated.
      *
-     * @throws io.keptlog.domain.KeptlogException NO_SPACE; the next start deletes whatever was created
+     * @throws io.keptlog.domain.KeptlogException NO_SPACE, SERVER_BUSY, TOO_MANY_PARTITIONS; the next start deletes whatever was created
      */
     void prepare(List<PartitionSpec> specs);
 
@@ -32,7 +32,11 @@ public interface PartitionLogs extends AutoCloseable {
     /** Deletes the files that {@link #prepare} created, because the catalog refused the partitions. */
     void discard(List<PartitionSpec> specs);
 
-    /** The partition's open log, or null. One map look-up. */
+    /**
+     * The partition's open log, or null. One map look-up.
+     *
+     * @throws io.keptlog.domain.KeptlogException the partition exists, but cannot be used for the moment
+     */
     @Nullable
     PartitionLog find(PartitionRef ref);
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.file;
 
+import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import java.io.Closeable;
 import java.io.IOException;
@@ -57,6 +58,9 @@ public final class DataDirectory implements AutoCloseable {
                         + " process, or set another directory (keptlog.data-dir, KEPTLOG_DATA_DIR)");
             }
             return opened(new DataDirectory(files, root, lock), clock);
+        } catch (NoDescriptorException e) {
+            throw new DataDirectoryException(
+                    "data directory " + root + ": too many open files; raise the limit (ulimit -n)", e);
         } catch (NoSpaceException e) {
             throw new DataDirectoryException("data directory " + root + ": the disk is full", e);
         } catch (IOException | UncheckedIOException e) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.file;
 
+import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
@@ -23,6 +24,8 @@ final class Errno {
     static final int EEXIST = 17;
     static final int EISDIR = 21;
     static final int EINVAL = 22;
+    static final int ENFILE = 23;
+    static final int EMFILE = 24;
     static final int EFBIG = 27;
     static final int ENOSPC = 28;
     static final int ENOSYS = 38;
@@ -37,6 +40,7 @@ final class Errno {
         return switch (errno) {
                 // The file size limit (ulimit -f) has the same effect as a full disk.
             case ENOSPC, EDQUOT, EFBIG -> new NoSpaceException(call + " " + name + ": " + text(errno));
+            case EMFILE, ENFILE -> new NoDescriptorException(call + " " + name + ": " + text(errno));
             case ENOENT -> new NoSuchFileException(name, null, text(errno));
             case EEXIST -> new FileAlreadyExistsException(name, null, text(errno));
             case EACCES, EPERM -> new AccessDeniedException(name, null, text(errno));
@@ -65,8 +69,8 @@ final class Errno {
             case 20 -> "not a directory (ENOTDIR)";
             case EISDIR -> "is a directory (EISDIR)";
             case EINVAL -> "invalid argument (EINVAL)";
-            case 23 -> "too many open files in the system (ENFILE)";
-            case 24 -> "too many open files (EMFILE)";
+            case ENFILE -> "too many open files in the system (ENFILE)";
+            case EMFILE -> "too many open files (EMFILE)";
             case EFBIG -> "file size limit reached (EFBIG)";
             case ENOSPC -> "no space left on device (ENOSPC)";
             case 30 -> "read-only file system (EROFS)";

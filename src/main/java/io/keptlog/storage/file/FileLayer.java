@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.file;
 
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
 import java.io.Closeable;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -8,6 +10,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -54,6 +57,11 @@ public interface FileLayer {
 
     /** Makes the names in this directory durable. Does nothing where the system has no such call (Windows). */
     void syncDirectory(Path directory) throws IOException;
+
+    /** Opens a directory ahead of its sync, so that the sync cannot fail for lack of a descriptor. */
+    default StoreDirectory openDirectory(Path directory) throws IOException {
+        return () -> syncDirectory(directory);
+    }
 
     /** Whether the system has a call for {@link #syncDirectory}. */
     default boolean syncsDirectories() {
@@ -143,10 +151,44 @@ public interface FileLayer {
         void close() throws IOException;
     }
 
+    /** One open directory. Thread-safe. */
+    interface StoreDirectory extends Closeable {
+        /** As {@link FileLayer#syncDirectory}. */
+        void sync() throws IOException;
+
+        @Override
+        default void close() throws IOException {}
+    }
+
     /** The disk or the quota is full (ENOSPC, EDQUOT). Nothing is damaged; the caller may try again when space is back. */
     class NoSpaceException extends IOException {
         public NoSpaceException(String message) {
             super(message);
+        }
+    }
+
+    /**
+     * The process or the system has too many open files (EMFILE, ENFILE). Every call that opens, lists or syncs by name may throw it, before it
+     * has done anything. It passes like a full disk, so code that survives the one survives the other.
+     */
+    final class NoDescriptorException extends NoSpaceException {
+        public NoDescriptorException(String message) {
+            super(message);
+        }
+
+        /**
+         * For a client.
+         *
+         * @param outcome what became of its request
+         */
+        public KeptlogException refusal(String outcome) {
+            return new KeptlogException(
+                    ErrorCode.SERVER_BUSY,
+                    "The server has too many open files; " + outcome + ". Retry in 1 s.",
+                    null,
+                    1,
+                    Map.of(),
+                    this);
         }
     }
 }

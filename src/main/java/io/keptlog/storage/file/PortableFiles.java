@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.file;
 
-import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.file.FileLayer.StoreFile;
+import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.lang.foreign.Arena;
@@ -41,7 +41,11 @@ public final class PortableFiles extends SystemFiles {
             // RandomAccessFile would create it.
             throw new java.nio.file.NoSuchFileException(Errno.name(file));
         }
-        return new PortableFile(file, new RandomAccessFile(file.toFile(), mode == Mode.READ ? "r" : "rw"), sizes);
+        try {
+            return new PortableFile(file, new RandomAccessFile(file.toFile(), mode == Mode.READ ? "r" : "rw"), sizes);
+        } catch (FileNotFoundException e) {
+            throw translated(e);
+        }
     }
 
     @Override
@@ -76,27 +80,35 @@ public final class PortableFiles extends SystemFiles {
     }
 
     @Override
-    public void syncDirectory(Path directory) throws IOException {
+    public StoreDirectory openDirectory(Path directory) throws IOException {
         if (WINDOWS) {
-            return;
+            return () -> {};
         }
-        Path unused = undisturbed(() -> {
-            try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
-                channel.force(true);
-                return directory;
+        FileChannel channel;
+        try {
+            channel = FileChannel.open(directory, StandardOpenOption.READ);
+        } catch (FileSystemException e) {
+            throw translated(e);
+        }
+        return new StoreDirectory() {
+            @Override
+            public void sync() throws IOException {
+                force(channel);
             }
-        });
+
+            @Override
+            public void close() throws IOException {
+                channel.close();
+            }
+        };
     }
 
-    /** Recognises a full disk by the system's message, because there is no error number. */
-    static IOException translated(IOException e) {
-        String text = String.valueOf(e.getMessage()).toLowerCase(Locale.ROOT);
-        boolean full = text.contains("no space left")
-                || text.contains("not enough space on the disk")
-                || text.contains("disk is full")
-                || text.contains("quota exceeded")
-                || text.contains("file too large");
-        return full ? new NoSpaceException("no space left on device") : e;
+    /** On macOS this is F_FULLFSYNC, which empties the drive's cache. FileDescriptor.sync is a plain fsync there, which does not. */
+    private static void force(FileChannel channel) throws IOException {
+        FileChannel unused = undisturbed(() -> {
+            channel.force(true);
+            return channel;
+        });
     }
 
     /**
@@ -236,7 +248,7 @@ public final class PortableFiles extends SystemFiles {
 
         @Override
         public void syncData() throws IOException {
-            use(() -> file.getFD().sync());
+            use(() -> force(file.getChannel()));
         }
 
         @Override

@@ -8,7 +8,9 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
@@ -120,16 +122,30 @@ public final class PosixFiles extends SystemFiles {
     }
 
     @Override
-    public void syncDirectory(Path directory) throws IOException {
-        int fd = openDescriptor(directory, Libc.O_CLOEXEC | Libc.O_RDONLY);
-        try (Scratch scratch = Scratch.take()) {
-            int result = Libc.fsync(scratch.capture(), fd);
-            int errno = result == 0 ? 0 : scratch.errno();
-            Libc.close(scratch.capture(), fd);
-            if (result != 0) {
-                throw Errno.exception(errno, "sync directory", directory);
-            }
+    public List<Path> list(Path directory) throws IOException {
+        try {
+            return super.list(directory);
+        } catch (FileSystemException e) {
+            // Java gives no error number, and its text may be translated. Opening the directory here tells the cause.
+            openDirectory(directory).close();
+            return super.list(directory);
         }
+    }
+
+    @Override
+    public StoreDirectory openDirectory(Path directory) throws IOException {
+        var opened = new PosixFile(directory, openDescriptor(directory, Libc.O_CLOEXEC | Libc.O_RDONLY));
+        return new StoreDirectory() {
+            @Override
+            public void sync() throws IOException {
+                opened.syncNames();
+            }
+
+            @Override
+            public void close() {
+                opened.close();
+            }
+        };
     }
 
     /**
@@ -314,6 +330,15 @@ public final class PosixFiles extends SystemFiles {
             try (Scratch scratch = use()) {
                 if (Libc.fdatasync(scratch.capture(), fd) != 0) {
                     throw Errno.exception(scratch.errno(), "sync", path());
+                }
+            }
+        }
+
+        /** For a directory. */
+        void syncNames() throws IOException {
+            try (Scratch scratch = use()) {
+                if (Libc.fsync(scratch.capture(), fd) != 0) {
+                    throw Errno.exception(scratch.errno(), "sync directory", path());
                 }
             }
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.file;
 
+import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.file.FileLayer.StoreFile;
 import java.io.IOException;
@@ -68,6 +69,8 @@ public final class ReserveFile {
             // On a small or full disk it may grow later, so the checks end only at the full size.
             whole = size >= RESERVE_BYTES;
             return size > 0 && size >= target;
+        } catch (NoDescriptorException e) {
+            throw e;
         } catch (NoSpaceException e) {
             // The reserve must not take the last blocks: free them and try again later.
             release();

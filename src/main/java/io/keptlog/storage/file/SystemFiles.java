@@ -7,12 +7,14 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -50,7 +52,33 @@ abstract class SystemFiles implements FileLayer {
             return names.sorted().toList();
         } catch (UncheckedIOException e) {
             throw e.getCause();
+        } catch (FileSystemException e) {
+            throw translated(e);
         }
+    }
+
+    @Override
+    public final void syncDirectory(Path directory) throws IOException {
+        try (StoreDirectory opened = openDirectory(directory)) {
+            opened.sync();
+        }
+    }
+
+    @Override
+    public abstract StoreDirectory openDirectory(Path directory) throws IOException;
+
+    /** Recognises a full disk and a lack of descriptors by the system's message, because there is no error number. */
+    static IOException translated(IOException e) {
+        String text = String.valueOf(e.getMessage()).toLowerCase(Locale.ROOT);
+        if (text.contains("too many open files")) {
+            return new NoDescriptorException("too many open files");
+        }
+        boolean full = text.contains("no space left")
+                || text.contains("not enough space on the disk")
+                || text.contains("disk is full")
+                || text.contains("quota exceeded")
+                || text.contains("file too large");
+        return full ? new NoSpaceException("no space left on device") : e;
     }
 
     @Override

@@ -15,6 +15,7 @@ import io.keptlog.domain.StoreObserver.SyncReason;
 import io.keptlog.storage.SyncTarget;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.DurableFiles;
+import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.journal.JournalFile.Frame;
 import io.keptlog.storage.journal.JournalFile.Mark;
@@ -44,7 +45,7 @@ import org.slf4j.LoggerFactory;
  * {@link GroupCommit}. Thread-safe.
  *
  * <p>A power cut keeps every record whose wait succeeded; a kill of the process keeps every record appended. Throws
- * {@link KeptlogException}: NO_SPACE (nothing was stored; later writes may succeed), the fenced code of the settings (not stored), or
+ * {@link KeptlogException}: NO_SPACE or SERVER_BUSY (nothing was stored; later writes may succeed), the fenced code of the settings (not stored), or
  * SYNC_FAILED (may be stored). After the first failed write or fsync the journal is fenced: it accepts nothing more until a restart.
  *
  * <p>Positions ("ends") count the writes since the start and are exclusive.
@@ -140,6 +141,10 @@ public final class Journal implements SyncTarget, AutoCloseable {
             loaded = found;
             try {
                 beginFirstGeneration(found);
+            } catch (NoDescriptorException e) {
+                LOG.warn(
+                        "{}: too many open files; the first write tries again to begin a new generation",
+                        settings.component);
             } catch (NoSpaceException e) {
                 environment.observer.noSpace();
                 LOG.warn(
@@ -177,7 +182,7 @@ public final class Journal implements SyncTarget, AutoCloseable {
         try {
             return JournalFile.create(settings.data.files(), settings.directories, number, snapshot);
         } catch (NoSpaceException e) {
-            if (!settings.data.reserve().release()) {
+            if (e instanceof NoDescriptorException || !settings.data.reserve().release()) {
                 throw e;
             }
             return JournalFile.create(settings.data.files(), settings.directories, number, snapshot);
@@ -259,6 +264,8 @@ public final class Journal implements SyncTarget, AutoCloseable {
             JournalFile generation =
                     active == null ? beginFirstGeneration(Objects.requireNonNull(loaded, "started")) : active;
             generation.append(Frame.Kind.RECORD, records);
+        } catch (NoDescriptorException e) {
+            throw e.refusal("nothing was changed");
         } catch (NoSpaceException e) {
             environment.observer.noSpace();
             if (active != null) {

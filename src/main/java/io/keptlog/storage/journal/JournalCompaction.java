@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.journal;
 
+import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.journal.JournalFile.Frame;
 import java.io.IOException;
@@ -92,7 +93,7 @@ final class JournalCompaction implements Runnable {
     }
 
     private void fail(Throwable cause) {
-        if (cause instanceof NoSpaceException) {
+        if (cause instanceof NoSpaceException && !(cause instanceof NoDescriptorException)) {
             journal.environment.observer().noSpace();
         }
         LOG.warn(

@@ -4,6 +4,7 @@ package io.keptlog.storage.journal;
 import io.keptlog.storage.file.ChecksummedFile;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
+import io.keptlog.storage.file.FileLayer.StoreDirectory;
 import io.keptlog.storage.file.FileLayer.StoreFile;
 import java.io.Closeable;
 import java.io.IOException;
@@ -36,6 +37,9 @@ public final class JournalFile implements Closeable {
     private final long number;
     private final long id;
     private final List<StoreFile> copies = new ArrayList<>();
+    /** Opened with the files, because their names must be synced once they are published. */
+    private final List<StoreDirectory> openDirectories = new ArrayList<>();
+
     private long position = JournalLayout.FRAMES_AT;
     private long count;
     private long snapshotEnd = JournalLayout.FRAMES_AT;
@@ -77,6 +81,7 @@ public final class JournalFile implements Closeable {
             if (files.exists(temporary(directory))) {
                 files.delete(temporary(directory));
             }
+            openDirectories.add(files.openDirectory(directory));
             StoreFile copy = files.open(temporary(directory), FileLayer.Mode.CREATE_NEW);
             copies.add(copy);
             copy.write(ChecksummedFile.allocate(JournalLayout.FRAMES_AT), 0);
@@ -210,8 +215,8 @@ public final class JournalFile implements Closeable {
     }
 
     void syncNames() throws IOException {
-        for (Path directory : directories) {
-            files.syncDirectory(directory);
+        for (StoreDirectory directory : openDirectories) {
+            directory.sync();
         }
     }
 
@@ -266,6 +271,9 @@ public final class JournalFile implements Closeable {
     public void close() throws IOException {
         for (StoreFile copy : copies) {
             copy.close();
+        }
+        for (StoreDirectory directory : openDirectories) {
+            directory.close();
         }
     }
 

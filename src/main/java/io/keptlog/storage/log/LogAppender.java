@@ -12,6 +12,7 @@ import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.PartitionLog.SealedSegment;
 import io.keptlog.storage.SyncTarget;
 import io.keptlog.storage.file.DurableFiles;
+import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.FrameHeader;
@@ -31,6 +32,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
@@ -45,6 +47,7 @@ import org.slf4j.LoggerFactory;
  */
 final class LogAppender implements SyncTarget {
     private static final Logger LOG = LoggerFactory.getLogger(LogAppender.class);
+    private static final long RETRY_INDEX_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final LogState log;
     private final LogDirectory directory;
@@ -170,7 +173,7 @@ final class LogAppender implements SyncTarget {
         try {
             tail.active().append(header, frame.bytes(), tail.position());
         } catch (NoSpaceException e) {
-            throw context.diskFull(log.ref(), e);
+            throw context.shortage(log.ref(), e);
         } catch (LogSegment.WriteLostException e) {
             groupCommit.fence(e);
             throw new KeptlogException(
@@ -250,7 +253,7 @@ final class LogAppender implements SyncTarget {
             segment = createSegment(next, header);
         } catch (NoSpaceException e) {
             space.giveBackNext(next);
-            throw context.diskFull(log.ref(), e);
+            throw context.shortage(log.ref(), e);
         } catch (Throwable e) {
             space.giveBackNext(next);
             groupCommit.fence(e);
@@ -343,20 +346,17 @@ final class LogAppender implements SyncTarget {
             long start = System.nanoTime();
             Tail covers = log.end();
             LogSegment active = covers.active();
-            boolean newName = !active.nameDurable;
             for (LogSegment sealed = sealedUnsynced.peek();
                     sealed != null && sealed.baseOffset() < active.baseOffset();
                     sealed = sealedUnsynced.peek()) {
                 sealed.sync();
-                newName |= !sealed.nameDurable;
                 sealed.closeFile();
                 sealedUnsynced.remove();
                 sealedNow.add(sealed);
             }
             active.sync();
-            if (newName) {
-                syncDirectory();
-                active.nameDurable = true;
+            if (!active.hasDurableName()) {
+                syncName(active);
             }
             log.synced(covers);
             if (log.dirty()) {
@@ -366,10 +366,9 @@ final class LogAppender implements SyncTarget {
             return covers.endOffset();
         }
 
-        private void syncDirectory() throws IOException {
+        private void syncName(LogSegment segment) throws IOException {
             try {
-                directory.inPlace(
-                        () -> directory.files().syncDirectory(directory.paths().directory()));
+                directory.inPlace(segment::syncName);
             } catch (IOException e) {
                 if (!log.condition().deleted()) {
                     throw e;
@@ -386,14 +385,18 @@ final class LogAppender implements SyncTarget {
                     return;
                 }
                 wakeAppends();
-                checkpoints.sync();
+                try {
+                    checkpoints.sync();
+                } catch (NoDescriptorException e) {
+                    LOG.debug("The checkpoint of {} is written when the log is idle", component(), e);
+                }
                 for (LogSegment segment : sealedNow) {
                     context.background().execute(() -> writeIndex(segment));
                 }
                 sealedNow.clear();
             } catch (NoSpaceException e) {
                 // No acknowledgement needs the checkpoint or the index; a later fsync writes them.
-                context.observer().noSpace();
+                context.countShortage(e);
             } catch (IOException e) {
                 if (!log.condition().deleted()) {
                     throw e;
@@ -411,6 +414,8 @@ final class LogAppender implements SyncTarget {
                         IndexFile.write(directory.files(), index, log.spec().incarnation(), summary, segment.index());
                     }
                 });
+            } catch (NoDescriptorException e) {
+                context.background().schedule(() -> writeIndex(segment), RETRY_INDEX_NANOS);
             } catch (IOException e) {
                 if (!log.condition().deleted()) {
                     LOG.warn("Cannot write the index of {}, segment {}", component(), segment.baseOffset(), e);
@@ -487,7 +492,7 @@ final class LogAppender implements SyncTarget {
         try {
             checkpoints.advanceFirst(firstOffset);
         } catch (NoSpaceException e) {
-            throw context.diskFull(log.ref(), e);
+            throw context.shortage(log.ref(), e);
         } catch (IOException e) {
             log.requireReadable(); // Deleted meanwhile, so its directory is disappearing.
             groupCommit.fence(e);
@@ -538,7 +543,7 @@ final class LogAppender implements SyncTarget {
             checkpoints.sync();
             producers.idle();
         } catch (NoSpaceException e) {
-            LOG.debug("No space for the checkpoint of partition {}", log.ref(), e);
+            LOG.debug("No space or descriptor for the checkpoint of partition {}", log.ref(), e);
         } catch (IOException | RuntimeException | Error e) {
             if (log.open()) {
                 groupCommit.fence(e);

@@ -6,6 +6,8 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.StoreObserver;
 import io.keptlog.storage.file.FileLayer;
+import io.keptlog.storage.file.FileLayer.NoDescriptorException;
+import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.sync.SyncPool;
 import java.time.InstantSource;
 import java.util.Map;
@@ -51,9 +53,19 @@ record LogContext(
         return Math.addExact(Math.multiplyExact(now.getEpochSecond(), 1_000_000L), now.getNano() / 1_000);
     }
 
-    /** Counts a full disk, and returns the exception for the client. */
-    KeptlogException diskFull(PartitionRef ref, Throwable cause) {
-        observer.noSpace();
+    /** Counts it if the disk is full. */
+    void countShortage(NoSpaceException cause) {
+        if (!(cause instanceof NoDescriptorException)) {
+            observer.noSpace();
+        }
+    }
+
+    /** The exception for a client whose write found no disk space or no descriptor. */
+    KeptlogException shortage(PartitionRef ref, NoSpaceException cause) {
+        countShortage(cause);
+        if (cause instanceof NoDescriptorException noDescriptor) {
+            return noDescriptor.refusal("nothing was stored in partition " + ref);
+        }
         return new KeptlogException(
                 ErrorCode.NO_SPACE,
                 "The disk is full; nothing was stored in partition " + ref

@@ -4,13 +4,16 @@ package io.keptlog.storage.log;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability.AtRisk;
 import io.keptlog.domain.Durability.Visibility;
+import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Fault;
+import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogState.Tombstone;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.PartitionLogs;
+import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.log.format.Checkpoint;
 import io.keptlog.storage.log.format.CleanShutdownFile;
@@ -28,6 +31,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -54,6 +58,14 @@ public final class LogManager implements PartitionLogs {
     private final PartitionDirectories directories;
     private final LogRecovery recovery;
     private final ConcurrentHashMap<PartitionRef, SegmentedLog> logs = new ConcurrentHashMap<>();
+    /** Partitions whose files are in {@code fresh/}. */
+    private final Set<PartitionRef> prepared = ConcurrentHashMap.newKeySet();
+    /** Partitions of the catalog that found no descriptor when they were to be opened. */
+    private final ConcurrentHashMap<PartitionRef, Unopened> unopened = new ConcurrentHashMap<>();
+
+    private record Unopened(PartitionSpec spec, NoDescriptorException cause) {}
+
+    private final int partitionsMax;
     private final ReentrantLock changes = new ReentrantLock();
     /** Guarded by {@link #changes}. */
     private boolean draining;
@@ -73,6 +85,7 @@ public final class LogManager implements PartitionLogs {
         this.directories = new PartitionDirectories(environment.dataDir(), environment.files());
         this.recovery = new LogRecovery(environment.forRecovery());
         this.flushAgeNanos = TimeUnit.MILLISECONDS.toNanos(settings.flushAgeMillis());
+        this.partitionsMax = settings.partitionsMax();
         this.ticker = environment.threads().newThread(this::runTicker);
     }
 
@@ -120,8 +133,10 @@ public final class LogManager implements PartitionLogs {
         if (specs.isEmpty()) {
             return;
         }
+        requireRoomFor(specs);
         try {
             for (PartitionSpec spec : specs) {
+                prepared.add(spec.ref());
                 directories.createFresh(spec, context.nowMicros());
             }
             environment.files().syncDirectory(environment.dataDir().resolve("fresh"));
@@ -131,27 +146,79 @@ public final class LogManager implements PartitionLogs {
         }
     }
 
+    /** A purge replaces partitions, so it is possible beyond the limit too. */
+    private void requireRoomFor(List<PartitionSpec> specs) {
+        long added = specs.stream()
+                .filter(spec -> !logs.containsKey(spec.ref()) && !prepared.contains(spec.ref()))
+                .count();
+        if (added > 0 && added + logs.size() + unopened.size() + prepared.size() > partitionsMax) {
+            throw new KeptlogException(
+                    ErrorCode.TOO_MANY_PARTITIONS,
+                    "This server has " + logs.size() + " partitions, and its limit of open files allows "
+                            + partitionsMax
+                            + ". Raise that limit (ulimit -n) and restart the server, or use fewer partitions.",
+                    "partitions_count");
+        }
+    }
+
     @Override
     public void open(List<PartitionSpec> specs) {
         changes.lock();
         try {
             for (PartitionSpec spec : specs) {
-                if (!directories.isFresh(spec)) {
-                    continue; // Open already, or removed before this call together with its files.
+                // Otherwise it is open already, or was removed before this call together with its files.
+                if (directories.isFresh(spec)) {
+                    openNew(spec);
                 }
+            }
+        } catch (IOException e) {
+            throw cannotCreate(specs, e);
+        } finally {
+            specs.forEach(spec -> prepared.remove(spec.ref()));
+            changes.unlock();
+        }
+    }
+
+    /** Without a descriptor, it leaves the partition to the ticker, which calls it again. Call with {@link #changes} held. */
+    private void openNew(PartitionSpec spec) throws IOException {
+        PartitionPaths paths = directories.inPlace(spec.ref());
+        try {
+            if (directories.isFresh(spec)) {
                 SegmentedLog earlier = logs.remove(spec.ref());
                 if (earlier != null) {
                     earlier.close(true);
                 }
-                PartitionPaths paths = directories.inPlace(spec.ref());
                 if (environment.files().exists(paths.directory())) {
                     directories.moveToTrash(paths.directory());
                 }
                 directories.putInPlace(spec);
-                openLog(RecoveredLog.empty(spec, paths));
+            } else {
+                directories.syncPlace(spec);
             }
-        } catch (IOException e) {
-            throw cannotCreate(specs, e);
+            openLog(RecoveredLog.empty(spec, paths));
+            unopened.remove(spec.ref());
+        } catch (NoDescriptorException e) {
+            unopened.put(spec.ref(), new Unopened(spec, e));
+        }
+    }
+
+    private void retryOpening() {
+        changes.lock();
+        try {
+            for (Unopened waiting : unopened.values()) {
+                try {
+                    if (!closed) {
+                        openNew(waiting.spec());
+                    }
+                } catch (IOException e) {
+                    // A sync may have failed, and must not be repeated.
+                    unopened.remove(waiting.spec().ref());
+                    LOG.error(
+                            "Partition {} cannot be used until the server is restarted",
+                            waiting.spec().ref(),
+                            e);
+                }
+            }
         } finally {
             changes.unlock();
         }
@@ -159,13 +226,14 @@ public final class LogManager implements PartitionLogs {
 
     private RuntimeException cannotCreate(List<PartitionSpec> specs, IOException e) {
         PartitionRef first = specs.getFirst().ref();
-        return e instanceof NoSpaceException
-                ? context.diskFull(first, e)
+        return e instanceof NoSpaceException noSpace
+                ? context.shortage(first, noSpace)
                 : new UncheckedIOException("Cannot create partition " + first, e);
     }
 
     @Override
     public void discard(List<PartitionSpec> specs) {
+        specs.forEach(spec -> prepared.remove(spec.ref()));
         try {
             for (PartitionSpec spec : specs) {
                 directories.deleteFresh(spec.ref(), spec.incarnation());
@@ -177,6 +245,15 @@ public final class LogManager implements PartitionLogs {
 
     @Override
     public @Nullable PartitionLog find(PartitionRef ref) {
+        SegmentedLog log = logs.get(ref);
+        if (log != null) {
+            return log;
+        }
+        Unopened waiting = unopened.get(ref);
+        if (waiting != null) {
+            throw waiting.cause().refusal("partition " + ref + " exists, but is not open yet");
+        }
+        // It may have been opened between the two look-ups.
         return logs.get(ref);
     }
 
@@ -205,6 +282,9 @@ public final class LogManager implements PartitionLogs {
     }
 
     private void remove(Tombstone removal) throws IOException {
+        unopened.computeIfPresent(
+                removal.ref(),
+                (ref, waiting) -> waiting.spec().incarnation() == removal.incarnation() ? null : waiting);
         SegmentedLog log = logs.get(removal.ref());
         if (log != null && log.spec().incarnation() == removal.incarnation()) {
             logs.remove(removal.ref());
@@ -309,6 +389,9 @@ public final class LogManager implements PartitionLogs {
         }
         if (System.nanoTime() - retriedNanos >= RETRY_READ_ONLY_NANOS) {
             retriedNanos = System.nanoTime();
+            if (!unopened.isEmpty()) {
+                context.background().execute(this::retryOpening);
+            }
             for (SegmentedLog log : logs.values()) {
                 if (log.state().condition().state() == LogStatus.State.READ_ONLY) {
                     context.background().execute(() -> retryRecovery(log));

@@ -7,6 +7,7 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.message.RecordLayout;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.domain.message.Slice.RecordRun;
+import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.frame.FrameHeader;
 import io.keptlog.storage.log.VerifiedFrames.Blocks;
 import io.keptlog.storage.log.format.OffsetIndex;
@@ -103,14 +104,14 @@ final class LogReader {
      * @throws DamagedException at the first damage; the messages before it were collected
      * @throws NoSuchFileException a segment was deleted meanwhile; the messages before it were collected
      */
-    void collect(long from) throws DamagedException, NoSuchFileException {
+    void collect(long from) throws DamagedException, NoSuchFileException, NoDescriptorException {
         expected = from;
         int i = OffsetIndex.countWhile(segments.size(), k -> segments.get(k).baseOffset() <= from) - 1;
         while (i < segments.size() && expected < bound.endOffset() && !full()) {
             LogSegment segment = segments.get(i);
             try {
                 collect(segment, end(segment));
-            } catch (NoSuchFileException e) {
+            } catch (NoSuchFileException | NoDescriptorException e) {
                 throw e;
             } catch (IOException | InternalError e) {
                 // The JVM reports a failed disk read of a mapping as an InternalError.
@@ -305,7 +306,7 @@ final class LogReader {
      *
      * @param timestampMicros unsigned
      */
-    long offsetAt(long timestampMicros) throws DamagedException, NoSuchFileException {
+    long offsetAt(long timestampMicros) throws DamagedException, NoSuchFileException, NoDescriptorException {
         int i = 0;
         // The last segment that begins before the time; the first such message is in it or begins the next one.
         for (int k = 1; k < segments.size(); k++) {
@@ -322,7 +323,7 @@ final class LogReader {
         }
         try {
             return offsetAt(segment, timestampMicros);
-        } catch (NoSuchFileException e) {
+        } catch (NoSuchFileException | NoDescriptorException e) {
             throw e;
         } catch (IOException | InternalError e) {
             throw new DamagedException(expected, endOffset(segment), "it cannot be read from the disk", e);

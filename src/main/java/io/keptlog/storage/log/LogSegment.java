@@ -3,6 +3,7 @@ package io.keptlog.storage.log;
 
 import io.keptlog.storage.PartitionLog.SealedSegment;
 import io.keptlog.storage.file.FileLayer;
+import io.keptlog.storage.file.FileLayer.StoreDirectory;
 import io.keptlog.storage.file.FileLayer.StoreFile;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.FrameHeader;
@@ -44,8 +45,8 @@ final class LogSegment implements MappingBudget.Mapped {
     private final @Nullable SegmentSpace space;
     /** A failed write may have left bytes between the last frame and here. */
     private long leftoverEnd;
-    /** Whether the file's name is on stable storage. Only the running fsync uses it. */
-    boolean nameDurable;
+    /** The directory, until the file's name is on stable storage. Only the running fsync uses it. */
+    private @Nullable StoreDirectory unsyncedName;
 
     private final ReentrantLock mappingLock = new ReentrantLock();
     private volatile @Nullable Mapping mapping;
@@ -59,7 +60,7 @@ final class LogSegment implements MappingBudget.Mapped {
             OffsetIndex index,
             @Nullable StoreFile file,
             @Nullable SegmentSpace space,
-            boolean nameDurable) {
+            @Nullable StoreDirectory unsyncedName) {
         this.files = files;
         this.budget = budget;
         this.path = path;
@@ -67,7 +68,7 @@ final class LogSegment implements MappingBudget.Mapped {
         this.index = index;
         this.file = file;
         this.space = space;
-        this.nameDurable = nameDurable;
+        this.unsyncedName = unsyncedName;
     }
 
     /**
@@ -82,7 +83,7 @@ final class LogSegment implements MappingBudget.Mapped {
         StoreFile file = takesFrames ? files.open(found.file(), FileLayer.Mode.READ_WRITE) : null;
         try {
             SegmentSpace space = file == null ? null : new SegmentSpace(files, found.file(), file.size());
-            var segment = new LogSegment(files, budget, found.file(), found.index(), file, space, true);
+            var segment = new LogSegment(files, budget, found.file(), found.index(), file, space, null);
             segment.firstAppendTimeMicros = found.summary().firstAppendTimeMicros();
             segment.sealedMicros = sealedMicros;
             segment.sealed = found.sealed() ? found.summary() : null;
@@ -104,10 +105,16 @@ final class LogSegment implements MappingBudget.Mapped {
         FileLayer files = directory.files();
         Path path = directory.paths().log(header.baseOffset());
         next.file().write(header.toBlock(), 0);
-        directory.inPlace(() -> files.rename(next.path(), path));
+        StoreDirectory parent = files.openDirectory(directory.paths().directory());
+        try {
+            directory.inPlace(() -> files.rename(next.path(), path));
+        } catch (Throwable e) {
+            parent.close();
+            throw e;
+        }
         next.space().renamed(path);
         return new LogSegment(
-                files, budget, path, new OffsetIndex(header.baseOffset()), next.file(), next.space(), false);
+                files, budget, path, new OffsetIndex(header.baseOffset()), next.file(), next.space(), parent);
     }
 
     long baseOffset() {
@@ -213,8 +220,27 @@ final class LogSegment implements MappingBudget.Mapped {
         file().syncData();
     }
 
-    /** Closes the descriptor that frames were written through. The segment can still be read. */
+    boolean hasDurableName() {
+        return unsyncedName == null;
+    }
+
+    /** Puts the names of this segment and of all earlier ones on stable storage. */
+    void syncName() throws IOException {
+        Objects.requireNonNull(unsyncedName).sync();
+        closeDirectory();
+    }
+
+    private void closeDirectory() throws IOException {
+        StoreDirectory directory = unsyncedName;
+        unsyncedName = null;
+        if (directory != null) {
+            directory.close();
+        }
+    }
+
+    /** Closes the descriptors that frames were written through. The segment can still be read. */
     void closeFile() throws IOException {
+        closeDirectory();
         file().close();
     }
 

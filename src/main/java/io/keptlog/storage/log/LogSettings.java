@@ -11,9 +11,15 @@ import io.keptlog.domain.Limits;
  * @param slowSyncMillis an fsync that takes longer is logged as a warning
  * @param mappedSegmentsMax segments mapped into memory at the same time
  * @param recoveryThreads partitions recovered at the same time
+ * @param partitionsMax no more partitions are created, because each keeps a file open
  */
 public record LogSettings(
-        int flushAgeMillis, int syncThreads, int slowSyncMillis, int mappedSegmentsMax, int recoveryThreads) {
+        int flushAgeMillis,
+        int syncThreads,
+        int slowSyncMillis,
+        int mappedSegmentsMax,
+        int recoveryThreads,
+        int partitionsMax) {
     /** Concurrent fsyncs that writers wait for: the kernel merges the flushes of up to about this many files. */
     private static final int SYNC_THREADS = 32;
     /** Far below the 65,530 mappings that Linux allows a process by default, which leaves space for those that readers still hold. */
@@ -27,10 +33,15 @@ public record LogSettings(
                 SYNC_THREADS,
                 Limits.SLOW_SYNC_MILLIS,
                 MAPPED_SEGMENTS_MAX,
-                RECOVERY_THREADS);
+                RECOVERY_THREADS,
+                Integer.MAX_VALUE);
     }
 
     public LogSettings withFlushAgeMillis(int millis) {
-        return new LogSettings(millis, syncThreads, slowSyncMillis, mappedSegmentsMax, recoveryThreads);
+        return new LogSettings(millis, syncThreads, slowSyncMillis, mappedSegmentsMax, recoveryThreads, partitionsMax);
+    }
+
+    public LogSettings withPartitionsMax(int max) {
+        return new LogSettings(flushAgeMillis, syncThreads, slowSyncMillis, mappedSegmentsMax, recoveryThreads, max);
     }
 }

@@ -10,6 +10,7 @@ import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLogs;
 import io.keptlog.storage.RecoveryReports;
 import io.keptlog.storage.file.FileLayer;
+import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.log.format.FileFrameBytes;
 import io.keptlog.storage.log.format.FrameScanner;
@@ -115,6 +116,8 @@ public final class Scrubber implements AutoCloseable {
             check(log, summary, found);
         } catch (NoSuchFileException e) {
             LOG.debug("{} was deleted meanwhile", file);
+        } catch (NoDescriptorException e) {
+            LOG.warn("Too many open files; {} is checked in the next pass", file);
         } catch (IOException e) {
             if (!pace.isClosed()) {
                 damaged(

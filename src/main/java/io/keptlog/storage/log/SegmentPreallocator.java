@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * writers wait for fsyncs, it is then filled with zeros in steps of at most 1 MiB with a pause between them, because larger steps delay the
  * fsyncs of frames (measured). The next segment's file is begun when the active one is half full, and is filled in larger steps.
  * <p>The appender calls the methods that say so under its lock; {@link #run} is a background task that never runs twice at a time. A full
- * disk is retried until the space is there; meanwhile, appends that need more are refused with NO_SPACE. Any other failure fences the log.
+ * disk and a lack of descriptors are retried; meanwhile, appends that need more space are refused. Any other failure fences the log.
  * Positions and lengths in bytes.
  */
 final class SegmentPreallocator {
@@ -133,11 +133,11 @@ final class SegmentPreallocator {
     /**
      * Under the lock.
      *
-     * @throws KeptlogException NO_SPACE when the last step found the disk full
+     * @throws KeptlogException NO_SPACE or SERVER_BUSY when the last step found no space or no descriptor
      */
     void requireSpaceToCome() {
         if (full != null) {
-            throw context.diskFull(log.ref(), full);
+            throw context.shortage(log.ref(), full);
         }
     }
 
@@ -217,6 +217,9 @@ final class SegmentPreallocator {
                 throw e;
             }
             return 0; // Sealed and deleted meanwhile.
+        }
+        if (resumeActive == DONE) {
+            active.space().release();
         }
         long half = (SegmentHeader.FIRST_FRAME_POSITION + limit()) / 2;
         PreparedSegment created = null;

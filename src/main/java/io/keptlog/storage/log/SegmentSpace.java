@@ -84,6 +84,11 @@ final class SegmentSpace {
 
     void close() throws IOException {
         closed = true;
+        release();
+    }
+
+    /** Closes the descriptor until the next extension. */
+    void release() throws IOException {
         StoreFile opened = file;
         file = null;
         if (opened != null) {

@@ -19,6 +19,7 @@ import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.PartitionLog.SealedSegment;
 import io.keptlog.storage.SyncTarget;
 import io.keptlog.storage.TailWatch;
+import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.log.LogState.Condition;
 import io.keptlog.storage.log.format.Checkpoint;
@@ -177,6 +178,11 @@ final class SegmentedLog implements PartitionLog {
             if (!kept) {
                 requireRetry(tries, from, from + 1, e);
             }
+        } catch (NoDescriptorException e) {
+            kept = reader.count() > 0;
+            if (!kept) {
+                throw unreadable(e);
+            }
         } catch (DamagedException e) {
             kept = reader.count() > 0;
             if (!kept) {
@@ -198,6 +204,10 @@ final class SegmentedLog implements PartitionLog {
         if (tries >= READ_TRIES) {
             throw damaged(new DamagedException(from, to, "its file is missing", e));
         }
+    }
+
+    private KeptlogException unreadable(NoDescriptorException cause) {
+        return cause.refusal("partition " + state.ref() + " cannot be read right now");
     }
 
     /** Makes health show the damage. */
@@ -241,6 +251,8 @@ final class SegmentedLog implements PartitionLog {
                 return Math.max(current.getFirst().baseOffset(), Math.min(found, bound.endOffset()));
             } catch (NoSuchFileException e) {
                 requireRetry(tries, 0, bound.endOffset(), e);
+            } catch (NoDescriptorException e) {
+                throw unreadable(e);
             } catch (DamagedException e) {
                 throw damaged(e);
             }
@@ -355,6 +367,8 @@ final class SegmentedLog implements PartitionLog {
             Path file = directory.paths().removal();
             try {
                 reason = RemovalFile.read(directory.files(), file, spec.incarnation());
+            } catch (NoDescriptorException e) {
+                return Gap.Reason.RETENTION; // The next call reads the file.
             } catch (IOException e) {
                 LOG.warn("Cannot read {}", file, e);
                 reason = Gap.Reason.RETENTION;

@@ -106,6 +106,22 @@ public abstract class InterceptedFiles implements FileLayer {
     }
 
     @Override
+    public StoreDirectory openDirectory(Path directory) throws IOException {
+        StoreDirectory opened = below.openDirectory(directory);
+        return new StoreDirectory() {
+            @Override
+            public void sync() throws IOException {
+                around(Call.SYNC_DIRECTORY, directory, -1, -1, opened::sync);
+            }
+
+            @Override
+            public void close() throws IOException {
+                opened.close();
+            }
+        };
+    }
+
+    @Override
     public long usableBytes(Path path) throws IOException {
         return below.usableBytes(path);
     }

@@ -107,7 +107,8 @@ final class History {
             InstantSource clock = () -> Instant.ofEpochSecond(1_800_000_000L).plusNanos(process.nanos());
             int flushAgeMillis = clients.nextBoolean() ? 1_000 : 60_000;
             // With few threads, syncs wait for each other.
-            var settings = new LogSettings(flushAgeMillis, syncsWait ? 2 : SYNC_THREADS, 60_000, 6, 2);
+            var settings =
+                    new LogSettings(flushAgeMillis, syncsWait ? 2 : SYNC_THREADS, 60_000, 6, 2, Integer.MAX_VALUE);
             node = new StoreNode(files, DATA, process::thread, clock, settings);
         } catch (DataDirectoryException | KeptlogException | UncheckedIOException e) {
             if (!disturbed && !model.dishonest) {

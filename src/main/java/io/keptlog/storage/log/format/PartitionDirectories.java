@@ -7,6 +7,7 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.PartitionSpec.LogOptions;
 import io.keptlog.storage.file.DurableFiles;
 import io.keptlog.storage.file.FileLayer;
+import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.file.FileLayer.StoreFile;
 import java.io.IOException;
@@ -108,8 +109,13 @@ public final class PartitionDirectories {
         Path to = inPlace(spec.ref()).directory();
         createDirectories(parent(to));
         files.rename(from, to);
-        files.syncDirectory(parent(to));
-        files.syncDirectory(parent(from));
+        syncPlace(spec);
+    }
+
+    /** Completes a {@link #putInPlace} that failed after it had moved the partition. */
+    public void syncPlace(PartitionSpec spec) throws IOException {
+        files.syncDirectory(parent(inPlace(spec.ref()).directory()));
+        files.syncDirectory(parent(fresh(spec).directory()));
     }
 
     /**
@@ -171,6 +177,8 @@ public final class PartitionDirectories {
         try {
             createDirectories(PartitionPaths.trash(dataDir));
             return true;
+        } catch (NoDescriptorException e) {
+            throw e;
         } catch (NoSpaceException e) {
             return false;
         }

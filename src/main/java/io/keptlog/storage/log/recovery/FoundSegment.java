@@ -3,6 +3,7 @@ package io.keptlog.storage.log.recovery;
 
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.storage.file.FileLayer;
+import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.file.FileLayer.StoreFile;
 import io.keptlog.storage.frame.FrameHeader;
 import io.keptlog.storage.log.format.FrameScanner;
@@ -14,6 +15,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,13 +50,17 @@ public record FoundSegment(
             throws IOException {
         var found = new ArrayList<FoundSegment>();
         for (Path file : files.list(paths.directory())) {
-            PartitionPaths.logBase(file).ifPresent(base -> found.add(open(files, paths.log(base), spec, base)));
+            OptionalLong base = PartitionPaths.logBase(file);
+            if (base.isPresent()) {
+                found.add(open(files, paths.log(base.getAsLong()), spec, base.getAsLong()));
+            }
         }
         found.sort(Comparator.comparingLong(FoundSegment::baseOffset));
         return found;
     }
 
-    private static FoundSegment open(FileLayer files, Path path, PartitionSpec spec, long base) {
+    private static FoundSegment open(FileLayer files, Path path, PartitionSpec spec, long base)
+            throws NoDescriptorException {
         MemorySegment start = MemorySegment.ofArray(new byte[SegmentHeader.BYTES + FrameHeader.HEADER_BYTES]);
         try (StoreFile file = files.open(path, FileLayer.Mode.READ)) {
             long size = file.size();
@@ -72,6 +78,8 @@ public record FoundSegment(
                     : FrameHeader.read(
                             start, SegmentHeader.BYTES, SegmentHeader.FIRST_FRAME_POSITION, spec.incarnation());
             return new FoundSegment(base, path, size, fault, false, header == null ? 0 : header.createdMicros(), first);
+        } catch (NoDescriptorException e) {
+            throw e;
         } catch (IOException e) {
             return new FoundSegment(base, path, 0, "cannot be read: " + e.getMessage(), true, 0, null);
         }

@@ -4,6 +4,7 @@ package io.keptlog.storage.log.recovery;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.storage.file.FileLayer;
+import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.log.format.EpochHistory;
 import io.keptlog.storage.log.format.FileFrameBytes;
@@ -88,6 +89,8 @@ final class IndexRecovery {
             if (loaded != null) {
                 return loaded;
             }
+        } catch (NoDescriptorException e) {
+            throw e;
         } catch (IOException e) {
             LOG.warn("Cannot read the index {}", path, e);
         }

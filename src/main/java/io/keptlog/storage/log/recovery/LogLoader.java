@@ -11,16 +11,19 @@ import io.keptlog.domain.RecoveryReport.Found;
 import io.keptlog.domain.RecoveryReport.KeptReport;
 import io.keptlog.domain.catalog.CatalogState.Tombstone;
 import io.keptlog.storage.file.FileLayer;
+import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.log.format.CleanShutdownFile;
 import io.keptlog.storage.log.format.PartitionDirectories;
 import io.keptlog.storage.log.format.PartitionPaths;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.stream.Collectors;
@@ -64,6 +67,11 @@ public final class LogLoader {
                             () -> recover(spec, catalog.complete(), deleted, marker), pool))
                     .toList();
             logs = running.stream().map(CompletableFuture::join).toList();
+        } catch (CompletionException e) {
+            if (e.getCause() instanceof UncheckedIOException failed && failed.getCause() != null) {
+                throw failed.getCause();
+            }
+            throw e;
         }
         if (catalog.complete()) {
             clearUnknown(catalog.specs(), deleted);
@@ -95,6 +103,9 @@ public final class LogLoader {
             }
             // If there are no files now, recovery reports a missing partition. It never creates an empty one.
             return recovery.recover(spec, marker);
+        } catch (NoDescriptorException e) {
+            // Ends the start: the partition is not damaged.
+            throw new UncheckedIOException(e);
         } catch (IOException | RuntimeException | Error e) {
             return recovery.refuse(spec, e);
         }

@@ -7,6 +7,7 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.RecoveryReport.Action;
 import io.keptlog.domain.RecoveryReport.Found;
 import io.keptlog.storage.PartitionLog.LogStatus.State;
+import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.log.format.Checkpoint;
@@ -37,16 +38,17 @@ public final class LogRecovery {
     }
 
     /** @param marker what {@link CleanShutdownFile#take} returned at this start */
-    RecoveredLog recover(PartitionSpec spec, CleanShutdownFile marker) {
+    RecoveredLog recover(PartitionSpec spec, CleanShutdownFile marker) throws NoDescriptorException {
         return recover(spec, marker.end(spec.ref(), spec.incarnation()), true);
     }
 
     /** Recovers a log again that was READ_ONLY. If it still is, that is not reported again. */
-    public RecoveredLog retry(PartitionSpec spec) {
+    public RecoveredLog retry(PartitionSpec spec) throws NoDescriptorException {
         return recover(spec, null, false);
     }
 
-    private RecoveredLog recover(PartitionSpec spec, @Nullable Checkpoint cleanEnd, boolean first) {
+    private RecoveredLog recover(PartitionSpec spec, @Nullable Checkpoint cleanEnd, boolean first)
+            throws NoDescriptorException {
         long started = System.nanoTime();
         PartitionReports reports = reportsOf(spec);
         long bytesRead = 0;
@@ -86,8 +88,13 @@ public final class LogRecovery {
 
     private static RecoveredLog readOnly(Diagnosis found, PartitionReports reports, boolean first, Exception noSpace) {
         long end = found.end().endOffset();
-        String reason = (noSpace instanceof QuarantineFullException ? noSpace.getMessage() : "The disk is full")
-                + ". The torn end of the log after offset " + end + " cannot be removed yet; retrying.";
+        String cause =
+                switch (noSpace) {
+                    case QuarantineFullException full -> full.getMessage();
+                    case NoDescriptorException ignored -> "The server has too many open files";
+                    default -> "The disk is full";
+                };
+        String reason = cause + ". The torn end of the log after offset " + end + " cannot be removed yet; retrying.";
         if (first) {
             LOG.warn("Partition {} is read-only: {}", found.spec().ref(), reason);
             Diagnosis.Tail tail = Objects.requireNonNull(found.tail());
@@ -133,7 +140,9 @@ public final class LogRecovery {
     }
 
     private static boolean isNoSpace(Exception e) {
-        return e instanceof NoSpaceException || (e instanceof KeptlogException k && k.code() == ErrorCode.NO_SPACE);
+        return e instanceof NoSpaceException
+                || (e instanceof KeptlogException k && k.code() == ErrorCode.NO_SPACE)
+                || e.getCause() instanceof NoDescriptorException;
     }
 
     private static RecoveredLog recovered(

@@ -3,6 +3,7 @@ package io.keptlog.storage.log.recovery;
 
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.storage.file.FileLayer;
+import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.FrameHeader;
 import io.keptlog.storage.log.format.FileFrameBytes;
@@ -52,6 +53,8 @@ final class ProducerRecovery {
         ProducerSnapshotFile.Content snapshot = null;
         try {
             snapshot = ProducerSnapshotFile.read(files, paths.producers(), spec.incarnation());
+        } catch (NoDescriptorException e) {
+            throw e;
         } catch (IOException e) {
             LOG.warn("Cannot read the snapshot of producers of partition {}; reading frames", spec.ref(), e);
         }

@@ -4,6 +4,7 @@ package io.keptlog.storage.log.recovery;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.RecoveryReport.Found;
 import io.keptlog.storage.file.FileLayer;
+import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.log.format.Checkpoint;
 import io.keptlog.storage.log.format.CheckpointFile;
@@ -77,16 +78,20 @@ public final class TailCheck {
      *
      * @param cleanEnd where the log ended at the last graceful stop, when that is known
      */
-    public static Diagnosis preview(FileLayer files, Path dataDir, PartitionSpec spec, @Nullable Checkpoint cleanEnd) {
+    public static Diagnosis preview(FileLayer files, Path dataDir, PartitionSpec spec, @Nullable Checkpoint cleanEnd)
+            throws NoDescriptorException {
         return new TailCheck(files, PartitionPaths.inPlace(dataDir, spec.ref()), spec, cleanEnd, summary -> {}).run();
     }
 
-    Diagnosis run() {
+    /** @throws NoDescriptorException says nothing about the files, unlike other errors of reading */
+    Diagnosis run() throws NoDescriptorException {
         Damage damage = null;
         try {
             examine();
         } catch (DamageFoundException e) {
             damage = e.damage();
+        } catch (NoDescriptorException e) {
+            throw e;
         } catch (IOException e) {
             damage = new Damage(Found.READ_ERROR, end.endOffset(), evidenceEnd(), -1, "The disk failed to read: " + e);
         }
