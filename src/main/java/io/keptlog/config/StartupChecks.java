@@ -5,6 +5,7 @@ import io.keptlog.config.settings.FormerDataDirectory;
 import io.keptlog.config.settings.SettingsSources;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import java.io.File;
 import java.lang.reflect.RecordComponent;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -73,8 +74,19 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
         LoggerFactory.getLogger("io.keptlog.Keptlog")
                 .info("Settings: files={}", SettingsSources.files(event.getEnvironment()));
         check(event.getEnvironment());
+        refuseShellSyntax(event.getEnvironment());
         FormerDataDirectory.check(event.getEnvironment(), ClusterConfiguration.METADATA_URI);
         verifyTlsKeys(event.getEnvironment());
+    }
+
+    /** Only a shell removes quotes and expands ~. A directory that has such a name already stays in use. */
+    private static void refuseShellSyntax(ConfigurableEnvironment environment) {
+        String directory = Binder.get(environment).bind(PREFIX + "data-dir", String.class).orElse("");
+        if (directory.matches("([\"']|~/).*") && !new File(directory).exists()) {
+            throw new KeptlogException(
+                    ErrorCode.INVALID_CONFIGURATION,
+                    "keptlog.data-dir is " + directory + ". Write the path without quotes and without ~.");
+        }
     }
 
     /** Makes Spring check by default that each key belongs to its certificate. Otherwise the server starts and every handshake fails. */

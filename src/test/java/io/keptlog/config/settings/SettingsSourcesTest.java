@@ -149,6 +149,13 @@ class SettingsSourcesTest {
         assertThat(settings().rootPassword()).isEqualTo(meant);
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"\"/srv/log\"", "~/log"})
+    void aPathThatWasMeantForAShellIsRefused(String path) throws IOException {
+        named("s.properties", "keptlog.data-dir=" + path);
+        assertThatThrownBy(this::start).hasMessageContainingAll(path, "without quotes");
+    }
+
     @Test
     void variablesLoseWhatAFileAddedToThem() {
         variables.putAll(Map.of(
