@@ -81,7 +81,8 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
 
     /** Only a shell removes quotes and expands ~. A directory that has such a name already stays in use. */
     private static void refuseShellSyntax(ConfigurableEnvironment environment) {
-        String directory = Binder.get(environment).bind(PREFIX + "data-dir", String.class).orElse("");
+        String directory =
+                Binder.get(environment).bind(PREFIX + "data-dir", String.class).orElse("");
         if (directory.matches("([\"']|~/).*") && !new File(directory).exists()) {
             throw new KeptlogException(
                     ErrorCode.INVALID_CONFIGURATION,

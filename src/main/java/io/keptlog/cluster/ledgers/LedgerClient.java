@@ -111,6 +111,7 @@ public final class LedgerClient implements AutoCloseable {
                 new BoundExponentialBackoffRetryPolicy(
                         conf.getZkTimeout(), conf.getZkTimeout(), conf.getZkRetryBackoffMaxRetries()));
         try {
+            LocalizedLedgerPaths.rename(zooKeeper, ZKMetadataDriverBase.resolveZkLedgersRootPath(conf));
             bookKeeper = onZooKeeper().statsLogger(latencies).build();
         } catch (Exception e) {
             zooKeeper.close();
