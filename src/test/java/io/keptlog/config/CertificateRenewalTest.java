@@ -17,9 +17,10 @@ import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import java.util.stream.Stream;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.X509KeyManager;
-import javax.net.ssl.X509TrustManager;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -80,11 +81,13 @@ class CertificateRenewalTest {
         trusted.load(null, null);
         trusted.setCertificateEntry("first", first);
         trusted.setCertificateEntry("second", second);
+        return served(
+                server, SslBundle.of(SslStoreBundle.of(null, null, trusted)).createSslContext());
+    }
+
+    private static Certificate served(ConfigurableApplicationContext server, SSLContext client) throws IOException {
         int port = server.getEnvironment().getRequiredProperty("local.server.port", Integer.class);
-        var sockets = SslBundle.of(SslStoreBundle.of(null, null, trusted))
-                .createSslContext()
-                .getSocketFactory();
-        try (var socket = (SSLSocket) sockets.createSocket("127.0.0.1", port)) {
+        try (var socket = (SSLSocket) client.getSocketFactory().createSocket("127.0.0.1", port)) {
             socket.setSoTimeout((int) PATIENCE.toMillis());
             return socket.getSession().getPeerCertificates()[0];
         }
@@ -111,15 +114,17 @@ class CertificateRenewalTest {
                 bundle + "truststore.certificate=" + directory.resolve("tls.crt"))) {
             var ofCluster = new RenewedManagers(server.getBean(SslBundles.class), "https");
             var keys = (X509KeyManager) ofCluster.keys()[0];
-            var trust = (X509TrustManager) ofCluster.trust()[0];
+            SSLContext toBookies = RenewedManagers.context(server.getBean(SslBundles.class), "https");
             assertThat(served(server)).isEqualTo(first);
 
             pointAt("second");
-            await().atMost(PATIENCE).untilAsserted(() -> {
-                assertThat(served(server)).isEqualTo(second);
-                assertThat(keys.getCertificateChain("own")[0]).isEqualTo(second);
-                assertThat(trust.getAcceptedIssuers()[0]).isEqualTo(second);
-            });
+            await().atMost(PATIENCE)
+                    .ignoreException(SSLPeerUnverifiedException.class)
+                    .untilAsserted(() -> {
+                        assertThat(served(server)).isEqualTo(second);
+                        assertThat(keys.getCertificateChain("own")[0]).isEqualTo(second);
+                        assertThat(served(server, toBookies)).isEqualTo(second);
+                    });
         }
     }
 

@@ -21,6 +21,7 @@ import org.springframework.boot.SpringApplication;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.core.env.StandardEnvironment;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
+import org.springframework.util.FileSystemUtils;
 import org.yaml.snakeyaml.Yaml;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -33,6 +34,28 @@ class KubernetesTest {
     @Test
     void aSingleNodeStartsAndAnswersItsProbesAndItsScrape() throws IOException {
         check("docs/kubernetes.yaml", Map.of("KEPTLOG_DATA_DIR", directory.toString()));
+    }
+
+    @Test
+    void aNodeThatCannotWriteStaysInItsService() throws IOException {
+        Map<String, Object> variables = Map.of(
+                "SERVER_PORT",
+                "0",
+                "KEPTLOG_DATA_DIR",
+                directory.toString(),
+                "KEPTLOG_ROOT_USERNAME",
+                Client.USERNAME,
+                "KEPTLOG_ROOT_PASSWORD",
+                Client.PASSWORD);
+        try (ConfigurableApplicationContext server = start(variables)) {
+            clientOf(server).newTopic(1);
+        }
+        FileSystemUtils.deleteRecursively(directory.resolve("streams/0/topics/0/partitions/0"));
+        JsonNode probe = read("docs/kubernetes.yaml").getLast().findPath("readinessProbe");
+        try (ConfigurableApplicationContext server = start(variables)) {
+            clientOf(server).get("/actuator/health/readiness").expect(503);
+            clientOf(server).get(probe.at("/httpGet/path").asString()).expect(200);
+        }
     }
 
     @Test
@@ -74,7 +97,7 @@ class KubernetesTest {
         assertThat(variables).containsKey("KEPTLOG_PORT_3000_TCP_PROTO");
 
         try (ConfigurableApplicationContext server = start(variables)) {
-            var root = new Client("http://127.0.0.1:" + server.getEnvironment().getProperty("local.server.port"));
+            Client root = clientOf(server);
             for (String probe : List.of("startupProbe", "livenessProbe", "readinessProbe")) {
                 root.as(null)
                         .get(container.at("/" + probe + "/httpGet/path").asString())
@@ -93,6 +116,10 @@ class KubernetesTest {
                     .get(monitor.at("/podMetricsEndpoints/0/path").asString())
                     .expect(200);
         }
+    }
+
+    private static Client clientOf(ConfigurableApplicationContext server) {
+        return new Client("http://127.0.0.1:" + server.getEnvironment().getProperty("local.server.port"));
     }
 
     private static List<JsonNode> read(String file) throws IOException {
