@@ -23,7 +23,9 @@ tags:
   name: Streams
 - description: A topic stores messages and defines their durability.
   name: Topics
-- description: Send and read messages.
+- description: Send anything and read it from all partitions at once.
+  name: Events
+- description: Send and read the same messages as Iggy's clients do.
   name: Messages
 - description: Store how far a consumer has read.
   name: Consumer offsets
@@ -1732,6 +1734,437 @@ paths:
       summary: Explain what each kind of failure would do to a topic right now
       tags:
       - Durability
+  /streams/{stream_id}/topics/{topic_id}/events:
+    get:
+      description: "Needs poll_messages. Reads all partitions, each in its own order.\
+        \ Send the reply's cursor with the next read. With Accept: application/x-ndjson,\
+        \ each line is an event or {\"gap\": …}. With Accept: text/event-stream, the\
+        \ reply follows the topic, and its ids are cursors; its named events are cursor,\
+        \ gap, heartbeat and end. Long replies are compressed if Accept-Encoding allows\
+        \ gzip. Unknown parameters are refused."
+      operationId: readEvents
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - description: "Where to begin without a cursor: first (default), now, an RFC\
+          \ 3339 time, or a duration ago such as 15m."
+        in: query
+        name: from
+        schema:
+          type: string
+      - description: Continue behind the reply that gave it.
+        in: query
+        name: cursor
+        schema:
+          type: string
+      - description: "Events in the reply, or in one batch of an event stream. Default\
+          \ 100; at most 100000 are returned."
+        in: query
+        name: limit
+        schema:
+          type: integer
+          format: int64
+          maximum: 4294967295
+          minimum: 0
+      - description: "How long to wait if there is nothing, with its unit; at most\
+          \ 60s."
+        example: 200ms
+        in: query
+        name: wait
+        schema:
+          type: string
+      - description: Only this partition. Needed for topics with more than 256.
+        example: 0
+        in: query
+        name: partition_id
+        schema:
+          type: integer
+          format: int64
+          maximum: 4294967295
+          minimum: 0
+      - description: persisted returns only events that survive a power failure.
+        in: query
+        name: visibility
+        schema:
+          type: string
+          enum:
+          - topic
+          - persisted
+      - description: base64 gives the exact bytes of every payload.
+        in: query
+        name: payload
+        schema:
+          type: string
+          enum:
+          - base64
+      - description: A cursor. It takes precedence over the query.
+        in: header
+        name: Last-Event-ID
+        schema:
+          type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/EventPage"
+            application/x-ndjson:
+              schema:
+                type: string
+            text/event-stream:
+              schema:
+                type: string
+          description: The events; the list may be empty.
+          headers:
+            Keptlog-Cursor:
+              description: "The cursor, if the reply has lines."
+              schema:
+                type: string
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
+      summary: Read events
+      tags:
+      - Events
+    post:
+      description: "Needs send_messages. Any body is one event, stored byte for byte\
+        \ with its content type. The types for lines and batches, or split, make several\
+        \ of it. The body may be compressed with gzip, deflate or zstd. The headers\
+        \ traceparent, tracestate and ce-* are stored, and so is Keptlog-Header-NAME,\
+        \ as name. An error lists the confirmations of what was stored before it.\
+        \ Unknown parameters and Keptlog-* headers are refused."
+      operationId: sendEvents
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - description: "One event for each line, for each element of a JSON array, or\
+          \ for the whole body. By default the content type decides."
+        in: query
+        name: split
+        schema:
+          type: string
+          enum:
+          - lines
+          - array
+          - none
+      - description: The key of all events. It chooses their partition.
+        in: query
+        name: key
+        schema:
+          type: string
+      - description: "A JSON pointer to each event's key, such as /customer/id."
+        in: query
+        name: key_from
+        schema:
+          type: string
+      - description: "The partition of all events. Without it, their keys choose."
+        example: 0
+        in: query
+        name: partition_id
+        schema:
+          type: integer
+          format: int64
+          maximum: 4294967295
+          minimum: 0
+      - description: "Request headers to store with the events, separated by commas."
+        in: query
+        name: keep_headers
+        schema:
+          type: string
+      - description: The request header that serves as Idempotency-Key.
+        in: query
+        name: id_from
+        schema:
+          type: string
+      - description: "Within the topic's idempotency_window, the same key with the\
+          \ same body stores nothing and gets the first receipt."
+        in: header
+        name: Idempotency-Key
+        schema:
+          type: string
+      - description: The same as key.
+        in: header
+        name: Keptlog-Key
+        schema:
+          type: string
+      - description: The same as partition_id.
+        in: header
+        name: Keptlog-Partition
+        schema:
+          type: string
+      - description: The id of a single event.
+        in: header
+        name: Keptlog-Message-Id
+        schema:
+          type: string
+      - description: "replicated (default): wait for the topic's durability, also\
+          \ if that is persisted. none: do not wait."
+        in: query
+        name: ack
+        schema:
+          type: string
+          enum:
+          - replicated
+          - none
+      - description: persisted makes this write more durable than the topic's policy.
+        in: header
+        name: Keptlog-Durability
+        schema:
+          type: string
+          enum:
+          - replicated
+          - persisted
+      - description: "Makes retries safe: a random number that identifies this producer.\
+          \ Needs the epoch and the sequence as well, and a partition or a key."
+        in: header
+        name: Keptlog-Producer-Id
+        schema:
+          type: integer
+          format: uint64
+          minimum: 1
+      - description: "Increase it when the producer restarts. The sequence can then\
+          \ start anywhere, and requests with an older epoch are refused."
+        in: header
+        name: Keptlog-Producer-Epoch
+        schema:
+          type: integer
+          format: int64
+          maximum: 4294967295
+          minimum: 0
+      - description: Sequence number of the request's first message in its partition;
+          the following messages count up from it.
+        in: header
+        name: Keptlog-Producer-Sequence
+        schema:
+          type: integer
+          format: uint64
+          minimum: 0
+      - description: Store the events only if the first of them gets this offset.
+          Needs a partition.
+        in: header
+        name: Keptlog-Expected-Offset
+        schema:
+          type: integer
+          format: int64
+          minimum: 0
+      requestBody:
+        content:
+          application/cloudevents-batch+json:
+            example:
+            - data:
+                order: 1039
+              id: "1"
+              source: /shop
+              specversion: "1.0"
+              type: order.paid
+            - data:
+                order: 1039
+              id: "2"
+              source: /shop
+              specversion: "1.0"
+              type: order.sent
+            schema:
+              type: array
+              items: {}
+          application/json:
+            example:
+              customer:
+                id: c4
+              order: 1039
+            schema:
+              description: One event.
+              example:
+                customer:
+                  id: c4
+                order: 1039
+          application/octet-stream:
+            schema:
+              type: string
+              format: binary
+          application/vnd.keptlog.events+json:
+            example:
+              events:
+              - data:
+                  order: 1039
+                headers:
+                  region: eu
+                key: c4
+              - content_type: text/plain
+                key: c5
+                text: The order was cancelled.
+            schema:
+              $ref: "#/components/schemas/EventPage"
+          application/x-ndjson:
+            example: |
+              {"level": "info", "host": "a"}
+              {"level": "warn", "host": "b"}
+            schema:
+              type: string
+          text/plain:
+            example: The backup has finished.
+            schema:
+              type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Confirmations"
+          description: "A retry. Nothing was stored, and the reply is the first receipt."
+        "201":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Confirmations"
+          description: "Stored, with one confirmation for each partition that was\
+            \ written."
+          headers:
+            Iggy-Durability:
+              description: replicated or persisted.
+              schema:
+                type: string
+        "202":
+          description: "Appended, without waiting for storage."
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "409":
+          description: "sequence_gap, sequence_reused or producer_fenced, as for messages."
+        "412":
+          description: "offset_mismatch: the first event would not get the expected\
+            \ offset. Nothing was stored."
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "422":
+          description: "idempotency_key_reused: the key was used for another body.\
+            \ Nothing was stored."
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Send events
+      tags:
+      - Events
+  /streams/{stream_id}/topics/{topic_id}/events/{partition_id}/{offset}:
+    get:
+      description: "Needs poll_messages. The exact bytes of one event, as an attachment."
+      operationId: readEventPayload
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: 0
+        in: path
+        name: partition_id
+        required: true
+        schema:
+          type: string
+      - example: 0
+        in: path
+        name: offset
+        required: true
+        schema:
+          type: integer
+          format: int64
+          minimum: 0
+      - description: As in a read of events.
+        in: query
+        name: visibility
+        schema:
+          type: string
+          enum:
+          - topic
+          - persisted
+      responses:
+        "200":
+          content:
+            '*/*':
+              schema:
+                type: string
+                format: binary
+          description: "The payload, with its content type."
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
+      summary: Download one payload
+      tags:
+      - Events
   /streams/{stream_id}/topics/{topic_id}/messages:
     get:
       description: "Needs poll_messages. With Accept: application/octet-stream, the\
@@ -1903,7 +2336,8 @@ paths:
       description: "Needs send_messages. 201 means that the messages are as durable\
         \ as the topic promises; 202 (ack=none) means only that they were appended,\
         \ in order. With application/octet-stream the body is one message; with application/x-ndjson\
-        \ each line is one message, stored as it is."
+        \ each line is one message, stored as it is. The body may be compressed with\
+        \ gzip, deflate or zstd."
       operationId: sendMessages
       parameters:
       - example: orders
@@ -3537,8 +3971,8 @@ components:
           minimum: 0
         entry_id:
           type:
-          - "null"
           - integer
+          - "null"
           format: int64
           description: Only in a cluster.
         epoch:
@@ -3550,8 +3984,8 @@ components:
           minimum: 0
         ledger_id:
           type:
-          - "null"
           - integer
+          - "null"
           format: int64
           description: Only in a cluster.
         partition_id:
@@ -3586,15 +4020,15 @@ components:
             $ref: "#/components/schemas/Confirmation"
         stored_lines:
           type:
-          - "null"
           - integer
+          - "null"
           format: int64
           description: "Only for ndjson: the number of lines stored."
           example: 100000
     ConsumerId:
       type:
-      - string
       - integer
+      - string
       description: "A number up to 4294967295, or a name."
       example: billing
     ConsumerPosition:
@@ -4014,6 +4448,108 @@ components:
       - field
       - id
       - reason
+    Event:
+      type: object
+      description: "It has exactly one of data, text and base64. When it is sent,\
+        \ partition_id, offset and time are ignored."
+      properties:
+        base64:
+          type: string
+          format: byte
+          description: Any other payload.
+        content_type:
+          type: string
+          example: application/json
+        data:
+          description: "The payload, if it is valid JSON and has a JSON content type."
+        headers:
+          type: object
+          additionalProperties:
+            $ref: "#/components/schemas/EventValue"
+        id:
+          type: string
+          description: The message id as a decimal number.
+          example: "42"
+        key:
+          $ref: "#/components/schemas/EventValue"
+        offset:
+          type: integer
+          format: int64
+          example: 7
+        other_headers:
+          type: array
+          description: Headers whose name is repeated or is not UTF-8.
+          items:
+            type: object
+            properties:
+              name:
+                $ref: "#/components/schemas/EventValue"
+              value:
+                $ref: "#/components/schemas/EventValue"
+        partition_id:
+          type: integer
+          format: int32
+          example: 0
+        text:
+          type: string
+          description: Any other payload in UTF-8.
+        time:
+          type: string
+          format: date-time
+          description: Time of the append.
+    EventGap:
+      type: object
+      description: Events that the reader expected and that no longer exist.
+      properties:
+        from_offset:
+          type: integer
+          format: int64
+        partition_id:
+          type: integer
+          format: int32
+        reason:
+          type: string
+          enum:
+          - retention
+          - deletion
+          - recovery
+          - damage
+          - purge
+          - partition_deleted
+        to_offset:
+          type: integer
+          format: int64
+          description: "Exclusive. 0 after purge and partition_deleted, where nobody\
+            \ knows."
+    EventPage:
+      type: object
+      properties:
+        cursor:
+          type: string
+          description: Continues behind this reply.
+        events:
+          type: array
+          items:
+            $ref: "#/components/schemas/Event"
+        gaps:
+          type: array
+          items:
+            $ref: "#/components/schemas/EventGap"
+      required:
+      - events
+    EventValue:
+      description: "Text, or an object for bytes that are not UTF-8. At most 8192\
+        \ bytes."
+      oneOf:
+      - type: string
+        example: c4
+      - type: object
+        properties:
+          base64:
+            type: string
+            format: byte
+        required:
+        - base64
     ExplainReply:
       type: object
       description: What each kind of failure would do to the topic's acknowledged
@@ -4319,9 +4855,9 @@ components:
       properties:
         id:
           type:
+          - integer
           - string
           - "null"
-          - integer
           description: "Up to 2^128 − 1: a number, a decimal string, 32 hex digits\
             \ or a UUID. If it is absent or 0, the server assigns one."
           example: 7
@@ -4332,8 +4868,8 @@ components:
           example: aGVsbG8=
         user_headers:
           type:
-          - "null"
           - array
+          - "null"
           items:
             $ref: "#/components/schemas/UserHeader"
     MessageHeader:
@@ -4461,8 +4997,8 @@ components:
     OptionText:
       type:
       - boolean
-      - string
       - integer
+      - string
       description: "A string, true, false or a whole number."
       example: 7 days
     OwnersReply:
@@ -4648,6 +5184,11 @@ components:
       properties:
         header:
           $ref: "#/components/schemas/MessageHeader"
+        key:
+          type: string
+          format: byte
+          description: Base64. Absent if the message has no key.
+          example: YzQ=
         payload:
           type: string
           format: byte
@@ -4655,7 +5196,8 @@ components:
           example: aGVsbG8=
         user_headers:
           type: array
-          description: "As they were sent; [] when there are none."
+          description: "As they were sent. An event shows those of its headers that\
+            \ fit. [] when there are none."
           items:
             $ref: "#/components/schemas/UserHeader"
     PolledMessages:
@@ -5566,7 +6108,7 @@ components:
           type: string
   securitySchemes:
     basic:
-      description: Username and password.
+      description: "Username and password, or any name and a personal access token."
       scheme: basic
       type: http
     bearer:

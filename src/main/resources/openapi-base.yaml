@@ -22,7 +22,8 @@ security:
 tags:
   - {name: Streams, description: A stream groups topics.}
   - {name: Topics, description: A topic stores messages and defines their durability.}
-  - {name: Messages, description: Send and read messages.}
+  - {name: Events, description: Send anything and read it from all partitions at once.}
+  - {name: Messages, description: Send and read the same messages as Iggy's clients do.}
   - {name: Consumer offsets, description: Store how far a consumer has read.}
   - {name: Consumer groups, description: Share an offset among several programs.}
   - {name: Partitions, description: Each partition is one ordered log.}
@@ -33,6 +34,162 @@ tags:
   - {name: System, description: Statistics and diagnostics of the server.}
   - {name: Cluster, description: Available only in a cluster.}
 paths:
+  /streams/{stream_id}/topics/{topic_id}/events:
+    get:
+      operationId: readEvents
+      tags: [Events]
+      summary: Read events
+      description: >-
+        Needs poll_messages. Reads all partitions, each in its own order. Send the reply's cursor with the next read. With Accept:
+        application/x-ndjson, each line is an event or {"gap": …}. With Accept: text/event-stream, the reply follows the topic, and its ids are cursors;
+        its named events are cursor, gap, heartbeat and end. Long replies are compressed if Accept-Encoding allows gzip. Unknown parameters are refused.
+      parameters:
+        - name: from
+          in: query
+          description: "Where to begin without a cursor: first (default), now, an RFC 3339 time, or a duration ago such as 15m."
+          schema: {type: string}
+        - {name: cursor, in: query, description: Continue behind the reply that gave it., schema: {type: string}}
+        - name: limit
+          in: query
+          description: Events in the reply, or in one batch of an event stream. Default 100; at most 100000 are returned.
+          schema: {type: integer, format: int64, minimum: 0, maximum: 4294967295}
+        - name: wait
+          in: query
+          example: 200ms
+          description: How long to wait if there is nothing, with its unit; at most 60s.
+          schema: {type: string}
+        - name: partition_id
+          in: query
+          example: 0
+          description: Only this partition. Needed for topics with more than 256.
+          schema: {type: integer, format: int64, minimum: 0, maximum: 4294967295}
+        - name: visibility
+          in: query
+          description: persisted returns only events that survive a power failure.
+          schema: {type: string, enum: [topic, persisted]}
+        - {name: payload, in: query, description: base64 gives the exact bytes of every payload., schema: {type: string, enum: [base64]}}
+        - {name: Last-Event-ID, in: header, description: A cursor. It takes precedence over the query., schema: {type: string}}
+      responses:
+        "200":
+          description: The events; the list may be empty.
+          headers:
+            Keptlog-Cursor: {description: "The cursor, if the reply has lines.", schema: {type: string}}
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/EventPage"}}
+            application/x-ndjson: {schema: {type: string}}
+            text/event-stream: {schema: {type: string}}
+    post:
+      operationId: sendEvents
+      tags: [Events]
+      summary: Send events
+      description: >-
+        Needs send_messages. Any body is one event, stored byte for byte with its content type. The types for lines and batches, or split, make several
+        of it. The body may be compressed with gzip, deflate or zstd. The headers traceparent, tracestate and ce-* are stored, and so is
+        Keptlog-Header-NAME, as name. An error lists the confirmations of what was stored before it. Unknown parameters and Keptlog-* headers are refused.
+      parameters:
+        - name: split
+          in: query
+          description: One event for each line, for each element of a JSON array, or for the whole body. By default the content type decides.
+          schema: {type: string, enum: [lines, array, none]}
+        - {name: key, in: query, description: The key of all events. It chooses their partition., schema: {type: string}}
+        - {name: key_from, in: query, description: "A JSON pointer to each event's key, such as /customer/id.", schema: {type: string}}
+        - name: partition_id
+          in: query
+          example: 0
+          description: The partition of all events. Without it, their keys choose.
+          schema: {type: integer, format: int64, minimum: 0, maximum: 4294967295}
+        - {name: keep_headers, in: query, description: "Request headers to store with the events, separated by commas.", schema: {type: string}}
+        - {name: id_from, in: query, description: The request header that serves as Idempotency-Key., schema: {type: string}}
+        - name: Idempotency-Key
+          in: header
+          description: Within the topic's idempotency_window, the same key with the same body stores nothing and gets the first receipt.
+          schema: {type: string}
+        - {name: Keptlog-Key, in: header, description: The same as key., schema: {type: string}}
+        - {name: Keptlog-Partition, in: header, description: The same as partition_id., schema: {type: string}}
+        - {name: Keptlog-Message-Id, in: header, description: The id of a single event., schema: {type: string}}
+        - {name: ack, in: query, description: "replicated (default): wait for the topic's durability, also if that is persisted. none: do not wait.", schema: {type: string, enum: [replicated, none]}}
+        - name: Keptlog-Durability
+          in: header
+          description: persisted makes this write more durable than the topic's policy.
+          schema: {type: string, enum: [replicated, persisted]}
+        - name: Keptlog-Producer-Id
+          in: header
+          description: >-
+            Makes retries safe: a random number that identifies this producer. Needs the epoch and the sequence as well, and a partition
+            or a key.
+          schema: {type: integer, format: uint64, minimum: 1}
+        - name: Keptlog-Producer-Epoch
+          in: header
+          description: >-
+            Increase it when the producer restarts. The sequence can then start anywhere, and requests with an older epoch are refused.
+          schema: {type: integer, format: int64, minimum: 0, maximum: 4294967295}
+        - name: Keptlog-Producer-Sequence
+          in: header
+          description: Sequence number of the request's first message in its partition; the following messages count up from it.
+          schema: {type: integer, format: uint64, minimum: 0}
+        - name: Keptlog-Expected-Offset
+          in: header
+          description: >-
+            Store the events only if the first of them gets this offset. Needs a partition.
+          schema: {type: integer, format: int64, minimum: 0}
+      requestBody:
+        content:
+          application/json:
+            example: {order: 1039, customer: {id: c4}}
+            schema: {description: One event., example: {order: 1039, customer: {id: c4}}}
+          text/plain:
+            example: The backup has finished.
+            schema: {type: string}
+          application/x-ndjson:
+            example: |
+              {"level": "info", "host": "a"}
+              {"level": "warn", "host": "b"}
+            schema: {type: string}
+          application/cloudevents-batch+json:
+            example:
+              - {specversion: "1.0", type: order.paid, source: /shop, id: "1", data: {order: 1039}}
+              - {specversion: "1.0", type: order.sent, source: /shop, id: "2", data: {order: 1039}}
+            schema: {type: array, items: {}}
+          application/vnd.keptlog.events+json:
+            example:
+              events:
+                - {key: c4, headers: {region: eu}, data: {order: 1039}}
+                - {key: c5, content_type: text/plain, text: The order was cancelled.}
+            schema: {$ref: "#/components/schemas/EventPage"}
+          application/octet-stream: {schema: {type: string, format: binary}}
+      responses:
+        "200":
+          description: A retry. Nothing was stored, and the reply is the first receipt.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/Confirmations"}}
+        "201":
+          description: Stored, with one confirmation for each partition that was written.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/Confirmations"}}
+          headers:
+            Iggy-Durability: {description: replicated or persisted., schema: {type: string}}
+        "202":
+          description: Appended, without waiting for storage.
+        "409":
+          description: sequence_gap, sequence_reused or producer_fenced, as for messages.
+        "412":
+          description: "offset_mismatch: the first event would not get the expected offset. Nothing was stored."
+        "422":
+          description: "idempotency_key_reused: the key was used for another body. Nothing was stored."
+  /streams/{stream_id}/topics/{topic_id}/events/{partition_id}/{offset}:
+    get:
+      operationId: readEventPayload
+      tags: [Events]
+      summary: Download one payload
+      description: Needs poll_messages. The exact bytes of one event, as an attachment.
+      parameters:
+        - {name: offset, in: path, required: true, example: 0, schema: {type: integer, format: int64, minimum: 0}}
+        - {name: visibility, in: query, description: As in a read of events., schema: {type: string, enum: [topic, persisted]}}
+      responses:
+        "200":
+          description: The payload, with its content type.
+          content:
+            "*/*": {schema: {type: string, format: binary}}
   /streams/{stream_id}/topics/{topic_id}/messages:
     get:
       operationId: pollMessages
@@ -130,7 +287,7 @@ paths:
       description: >-
         Needs send_messages. 201 means that the messages are as durable as the topic promises; 202 (ack=none) means only that they were
         appended, in order. With application/octet-stream the body is one message; with application/x-ndjson each line is one message,
-        stored as it is.
+        stored as it is. The body may be compressed with gzip, deflate or zstd.
       parameters:
         - {name: ack, in: query, description: "replicated (default): wait for the topic's durability, also if that is persisted. none: do not wait.", schema: {type: string, enum: [replicated, none]}}
         - name: Keptlog-Durability
@@ -312,7 +469,7 @@ paths:
             application/json: {schema: {$ref: "#/components/schemas/PolledMessages"}}
 components:
   securitySchemes:
-    basic: {type: http, description: Username and password., scheme: basic}
+    basic: {type: http, description: "Username and password, or any name and a personal access token.", scheme: basic}
     bearer: {type: http, description: "An access token from /users/login, or a personal access token.", scheme: bearer}
   schemas:
     Error:
@@ -327,6 +484,46 @@ components:
         field: {type: [string, "null"], description: "The member or parameter that is wrong, or null."}
     OptionText: {type: [boolean, integer, string], example: 7 days, description: "A string, true, false or a whole number."}
     ConsumerId: {type: [integer, string], example: billing, description: "A number up to 4294967295, or a name."}
+    EventPage:
+      type: object
+      required: [events]
+      properties:
+        events: {type: array, items: {$ref: "#/components/schemas/Event"}}
+        gaps: {type: array, items: {$ref: "#/components/schemas/EventGap"}}
+        cursor: {type: string, description: Continues behind this reply.}
+    Event:
+      type: object
+      description: It has exactly one of data, text and base64. When it is sent, partition_id, offset and time are ignored.
+      properties:
+        partition_id: {type: integer, format: int32, example: 0}
+        offset: {type: integer, format: int64, example: 7}
+        id: {type: string, example: "42", description: The message id as a decimal number.}
+        time: {type: string, format: date-time, description: Time of the append.}
+        key: {$ref: "#/components/schemas/EventValue"}
+        content_type: {type: string, example: application/json}
+        headers: {type: object, additionalProperties: {$ref: "#/components/schemas/EventValue"}}
+        other_headers:
+          type: array
+          description: Headers whose name is repeated or is not UTF-8.
+          items:
+            type: object
+            properties: {name: {$ref: "#/components/schemas/EventValue"}, value: {$ref: "#/components/schemas/EventValue"}}
+        data: {description: "The payload, if it is valid JSON and has a JSON content type."}
+        text: {type: string, description: Any other payload in UTF-8.}
+        base64: {type: string, format: byte, description: Any other payload.}
+    EventValue:
+      description: Text, or an object for bytes that are not UTF-8. At most 8192 bytes.
+      oneOf:
+        - {type: string, example: c4}
+        - {type: object, required: [base64], properties: {base64: {type: string, format: byte}}}
+    EventGap:
+      type: object
+      description: Events that the reader expected and that no longer exist.
+      properties:
+        partition_id: {type: integer, format: int32}
+        from_offset: {type: integer, format: int64}
+        to_offset: {type: integer, format: int64, description: "Exclusive. 0 after purge and partition_deleted, where nobody knows."}
+        reason: {type: string, enum: [retention, deletion, recovery, damage, purge, partition_deleted]}
     PolledMessages:
       type: object
       description: Consecutive messages of one partition.
@@ -365,8 +562,9 @@ components:
         payload: {type: string, format: byte, example: aGVsbG8=, description: Base64.}
         user_headers:
           type: array
-          description: As they were sent; [] when there are none.
+          description: As they were sent. An event shows those of its headers that fit. [] when there are none.
           items: {$ref: "#/components/schemas/UserHeader"}
+        key: {type: string, format: byte, example: YzQ=, description: "Base64. Absent if the message has no key."}
     MessageHeader:
       type: object
       properties:

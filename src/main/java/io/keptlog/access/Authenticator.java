@@ -15,7 +15,7 @@ import org.springframework.security.core.context.SecurityContextHolder;
 
 /**
  * Authenticates a request by its Authorization header: {@code Bearer} with an access token (JWT) or a personal access token, or {@code
- * Basic} with username and password. Thread-safe.
+ * Basic} with username and password, or with any name and a personal access token. Thread-safe.
  *
  * <p>A damaged catalog may have forgotten that a user, a permission or a token was deleted. Then only root gets in, with its password or a session that began after this start.
  */
@@ -159,11 +159,19 @@ public final class Authenticator {
                     ErrorCode.UNAUTHENTICATED,
                     "The HTTP Basic credentials are not valid: there is no colon after the username.");
         }
+        String password = pair.substring(colon + 1);
+        // A user's password may look like a token.
+        boolean likeToken = password.startsWith(TokenService.PREFIX);
+        if (likeToken && tokens.find(password) != null) {
+            return bearer(password);
+        }
         try {
-            return Caller.of(passwords.check(pair.substring(0, colon), pair.substring(colon + 1), address), null);
+            return Caller.of(passwords.check(pair.substring(0, colon), password, address), null);
         } catch (KeptlogException e) {
             if (e.code() == ErrorCode.INVALID_CREDENTIALS) {
-                throw new KeptlogException(ErrorCode.UNAUTHENTICATED, e.reason());
+                throw new KeptlogException(
+                        ErrorCode.UNAUTHENTICATED,
+                        likeToken ? "This personal access token does not exist or has expired." : e.reason());
             }
             throw e;
         }

@@ -28,6 +28,7 @@ import org.springframework.util.unit.DataSize;
  * @param maxRequestBody largest request body; for ndjson, the longest line
  * @param maxBodyWithoutMessages largest body of a request that sends no messages, if max-request-body allows it; parsed JSON takes ten times its
  *     length in memory
+ * @param maxDecodedLines largest compressed body of lines, after decoding
  * @param maxBytesInFlight memory for all request bodies that are being processed; writes beyond it get 503 server_busy
  * @param maxWritesInFlightPerUser concurrent produce requests of one user; more get 429
  * @param maxConnectionsPerAddress connections from one address; more are closed at once; absent = three quarters of all connections
@@ -50,6 +51,7 @@ public record KeptlogProperties(
         @DefaultValue("1m") Duration retentionInterval,
         @DefaultValue("2000000B") DataSize maxRequestBody,
         @DefaultValue("128KB") DataSize maxBodyWithoutMessages,
+        @DefaultValue("256MB") DataSize maxDecodedLines,
         @Nullable DataSize maxBytesInFlight,
         @DefaultValue("1024") int maxWritesInFlightPerUser,
         @Nullable Integer maxConnectionsPerAddress,
@@ -190,6 +192,11 @@ public record KeptlogProperties(
                     "max-body-without-messages",
                     "must be at least " + REQUEST_BODY_MIN_BYTES + " bytes, but is "
                             + maxBodyWithoutMessages.toBytes());
+        }
+        if (maxDecodedLines.toBytes() < REQUEST_BODY_MIN_BYTES) {
+            throw refused(
+                    "max-decoded-lines",
+                    "must be at least " + REQUEST_BODY_MIN_BYTES + " bytes, but is " + maxDecodedLines.toBytes());
         }
         requirePositive("max-groups-per-topic", maxGroupsPerTopic);
         requirePositive("max-permissions-per-level", maxPermissionsPerLevel);

@@ -96,6 +96,7 @@ import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
 @EnableConfigurationProperties(KeptlogProperties.class)
 @Import({
     EdgeAndUsers.class,
+    EventsConfiguration.class,
     StoreMeters.class,
     ServiceMeters.class,
     OpenLogs.class,
@@ -157,6 +158,7 @@ public class ServerConfiguration {
             return new HttpSettings(
                     properties.maxRequestBody().toBytes(),
                     properties.maxBodyWithoutMessages().toBytes(),
+                    properties.maxDecodedLines().toBytes(),
                     properties.bytesInFlight(),
                     properties.maxWritesInFlightPerUser(),
                     connections,

@@ -1,27 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http;
 
-import io.keptlog.access.AccessControl;
 import io.keptlog.access.Authenticator;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
-import io.keptlog.domain.message.Slice;
 import io.keptlog.http.codec.PollWriter;
 import io.keptlog.http.edge.ErrorWriter;
 import io.keptlog.http.edge.HttpSettings;
 import io.keptlog.service.LiveReaders;
-import io.keptlog.service.LiveReaders.LiveCursor;
-import io.keptlog.service.PollService.PollRequest;
-import io.keptlog.service.PollService.PollStart;
-import io.keptlog.service.PollService.Polled;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.nio.charset.StandardCharsets;
-import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -43,38 +35,24 @@ public class LiveStreamHandler {
     private static final long TAKEN_WITHIN_MILLIS = 10_000;
     private static final long RECHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(LIVE_RECHECK_MILLIS);
 
-    private final LiveReaders readers;
-    private final PollWriter writer;
     private final HttpSettings settings;
-    private final AccessControl access;
+
     private final Authenticator authenticator;
 
-    LiveStreamHandler(
-            LiveReaders readers,
-            PollWriter writer,
-            HttpSettings settings,
-            AccessControl access,
-            Authenticator authenticator) {
-        this.readers = readers;
-        this.writer = writer;
+    LiveStreamHandler(HttpSettings settings, Authenticator authenticator) {
+
         this.settings = settings;
-        this.access = access;
+
         this.authenticator = authenticator;
     }
 
     /**
-     * @param poll where the stream starts
-     * @param withEpoch whether event ids include the epoch
+     * @param feed is closed when the stream ends
      * @param check throws when the caller may no longer poll this topic; runs again while the stream lasts
      */
-    void serve(
-            PollRequest poll,
-            boolean withEpoch,
-            Runnable check,
-            HttpServletRequest request,
-            HttpServletResponse response)
+    void serve(LiveFeed feed, Runnable check, HttpServletRequest request, HttpServletResponse response)
             throws IOException {
-        LiveCursor cursor = readers.open(poll, access.caller().userId());
+
         boolean begun = false;
         try {
             if ("HEAD".equals(request.getMethod())) {
@@ -84,18 +62,17 @@ public class LiveStreamHandler {
             LiveConnection connection = request.upgrade(LiveConnection.class);
             head(response);
             response.flushBuffer();
-            connection.whenGone(cursor::wake);
+            connection.whenGone(feed::wake);
             String credentials = request.getHeader(HttpHeaders.AUTHORIZATION);
             String address = request.getRemoteAddr();
             Runnable recheck = () -> authenticator.recheck(credentials, address, check);
-            var unused =
-                    Thread.ofVirtual().name("live-stream").start(() -> run(cursor, connection, recheck, withEpoch));
+            var unused = Thread.ofVirtual().name("live-stream").start(() -> run(feed, connection, recheck));
             begun = true;
         } catch (ServletException e) {
             throw new IllegalStateException("the connection could not be upgraded", e);
         } finally {
             if (!begun) {
-                cursor.close();
+                feed.close();
             }
         }
     }
@@ -116,14 +93,14 @@ public class LiveStreamHandler {
      *
      * @param recheck throws when the reader may no longer read
      */
-    private void run(LiveCursor cursor, LiveConnection connection, Runnable recheck, boolean withEpoch) {
-        try (cursor) {
+    private void run(LiveFeed feed, LiveConnection connection, Runnable recheck) {
+        try (feed) {
             if (!connection.awaitTaken(TAKEN_WITHIN_MILLIS)) {
                 return;
             }
             KeptlogException end;
             try {
-                sendUntilGone(cursor, connection, recheck, withEpoch);
+                sendUntilGone(feed, connection, recheck);
                 return;
             } catch (KeptlogException e) {
                 end = e;
@@ -143,59 +120,27 @@ public class LiveStreamHandler {
     }
 
     /** Sends what is there, then sleeps until there is more. */
-    private void sendUntilGone(LiveCursor cursor, LiveConnection connection, Runnable recheck, boolean withEpoch)
-            throws IOException {
+    private void sendUntilGone(LiveFeed feed, LiveConnection connection, Runnable recheck) throws IOException {
         long heartbeatNanos = settings.liveHeartbeat().toNanos();
         long heartbeatAt = System.nanoTime() + heartbeatNanos;
         long recheckAt = System.nanoTime() + RECHECK_NANOS;
-        boolean opened = false;
+
         while (!connection.isGone()) {
-            if (cursor.isStopping()) {
+            if (feed.isStopping()) {
                 throw LiveReaders.stopped();
             }
             if (System.nanoTime() - recheckAt >= 0) {
                 recheck.run();
                 recheckAt = System.nanoTime() + RECHECK_NANOS;
             }
-            try (Polled polled = cursor.next()) {
-                if (!opened
-                        || polled.gap() != null
-                        || polled.slice().count() > 0
-                        || System.nanoTime() - heartbeatAt >= 0) {
-                    OutputStream out = connection.writing(settings.liveStall().toNanos());
-                    if (opened) {
-                        writer.writeEvents(polled, cursor.nextOffset(), withEpoch, out);
-                    } else {
-                        writeOpening(cursor, polled, withEpoch, out);
-                        opened = true;
-                    }
-                    out.flush();
-                    heartbeatAt = System.nanoTime() + heartbeatNanos;
-                    continue;
-                }
+            if (feed.send(
+                    () -> connection.writing(settings.liveStall().toNanos()), System.nanoTime() - heartbeatAt >= 0)) {
+                heartbeatAt = System.nanoTime() + heartbeatNanos;
+                continue;
             }
-            cursor.sleep(heartbeatAt - System.nanoTime());
+            feed.sleep(heartbeatAt - System.nanoTime());
             // The reader may have lost its rights while it waited.
             recheckAt = System.nanoTime();
-        }
-    }
-
-    /** Puts a heartbeat with an id before the first message. It follows a gap, so that a reader who resumes from it has been told of that. */
-    private void writeOpening(LiveCursor cursor, Polled polled, boolean withEpoch, OutputStream out)
-            throws IOException {
-        Slice slice = polled.slice();
-        PollStart position =
-                slice.count() > 0 ? new PollStart(PollStart.Kind.OFFSET, slice.startOffset()) : cursor.position();
-        long next = slice.count() > 0 ? slice.startOffset() : cursor.nextOffset();
-        var nothing = new Slice(List.of(), next, 0, slice.endOffset(), slice.epoch(), null, () -> {});
-        if (polled.gap() != null) {
-            writer.writeEvents(polled.with(nothing, polled.gap()), next, withEpoch, out);
-        }
-        String id = EventId.of(position, slice.endOffset()) + (withEpoch ? "@" + slice.epoch() : "");
-        out.write(("id: " + id + "\n").getBytes(StandardCharsets.US_ASCII));
-        writer.writeEvents(polled.with(nothing, null), next, withEpoch, out);
-        if (slice.count() > 0) {
-            writer.writeEvents(polled.with(slice, null), cursor.nextOffset(), withEpoch, out);
         }
     }
 }

@@ -29,6 +29,7 @@ import org.springframework.web.bind.annotation.RestController;
 class MessageController implements MessageRequests {
     private final ProduceHandler produce;
     private final PollHandler poll;
+    private final EventController events;
     private final ProduceService messages;
     private final ResourceAccess resources;
     private final RequestInterceptor interceptor;
@@ -36,21 +37,29 @@ class MessageController implements MessageRequests {
     MessageController(
             ProduceHandler produce,
             PollHandler poll,
+            EventController events,
             ProduceService messages,
             ResourceAccess resources,
             RequestInterceptor interceptor) {
         this.produce = produce;
         this.poll = poll;
+        this.events = events;
         this.messages = messages;
         this.resources = resources;
         this.interceptor = interceptor;
     }
 
     @Override
-    public void handle(boolean get, boolean deferred, HttpServletRequest request, HttpServletResponse response)
+    public void handle(boolean get, Route route, HttpServletRequest request, HttpServletResponse response)
             throws Exception {
         interceptor.preHandle(request, response, this);
-        if (deferred) {
+        if (route == Route.EVENTS) {
+            if (get) {
+                events.read(request, response);
+            } else {
+                events.send(request, response);
+            }
+        } else if (route == Route.DEFERRED_POLL) {
             if (get) {
                 pollDeferred(request, response);
             } else {

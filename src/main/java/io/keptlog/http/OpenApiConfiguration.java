@@ -76,6 +76,9 @@ class OpenApiConfiguration {
     /** Operations that read or wait for storage, which can fail or time out with an unknown outcome. */
     private static final Set<String> MAY_FAIL_IN_STORAGE = Set.of(
             "sendMessages",
+            "sendEvents",
+            "readEvents",
+            "readEventPayload",
             "pollMessages",
             "pollDeferred",
             "pollDeferredAndCommit",

@@ -50,7 +50,7 @@ class PollHandler {
 
     private static final int RAW_POLL_COUNT_MAX = 10_000;
     /** How long a poll can wait for messages: most proxies close a silent request after a minute. */
-    private static final int POLL_WAIT_MAX_SECONDS = 60;
+    static final int POLL_WAIT_MAX_SECONDS = 60;
     /** Iggy's limits and defaults for {@code messages/deferred}. Its clients expect exactly these. */
     private static final int DEFERRED_POLL_MIN_BYTES = 344;
 
@@ -101,9 +101,9 @@ class PollHandler {
         PollRequest wanted = pollRequest(request, at, raw ? RAW_POLL_COUNT_MAX : Limits.POLL_COUNT_MAX);
         if (form.equals(MediaType.TEXT_EVENT_STREAM)) {
             examine(PollExtras.STREAM, wanted, Duration.ZERO, request, response);
+            boolean withEpoch = idsWithEpoch(request);
             live.serve(
-                    wanted,
-                    idsWithEpoch(request),
+                    new MessageFeed(readers.open(wanted, access.caller().userId()), writer, withEpoch),
                     () -> resources.topic(at, AccessControl::pollMessages),
                     request,
                     response);
@@ -305,7 +305,7 @@ class PollHandler {
         };
     }
 
-    private static Visibility visibility(@Nullable String text) {
+    static Visibility visibility(@Nullable String text) {
         return switch (text == null ? "topic" : text.toLowerCase(Locale.ROOT)) {
             case "topic" -> Visibility.TOPIC;
             case "persisted" -> Visibility.PERSISTED;

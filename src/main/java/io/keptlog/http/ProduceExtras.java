@@ -39,10 +39,10 @@ record ProduceExtras(
     private static final String MESSAGE_ID = "Keptlog-Message-Id";
     private static final String DURABILITY = "Keptlog-Durability";
     private static final List<String> PLAIN_HEADERS = List.of(
-            ProduceHandler.PRODUCER_ID,
-            ProduceHandler.PRODUCER_EPOCH,
-            ProduceHandler.PRODUCER_SEQUENCE,
-            ProduceHandler.EXPECTED_OFFSET);
+            WriteHeaders.PRODUCER_ID,
+            WriteHeaders.PRODUCER_EPOCH,
+            WriteHeaders.PRODUCER_SEQUENCE,
+            WriteHeaders.EXPECTED_OFFSET);
 
     // The lists are immutable.
     @SuppressWarnings("ImmutableEnumChecker")

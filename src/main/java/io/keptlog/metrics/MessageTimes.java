@@ -3,6 +3,8 @@ package io.keptlog.metrics;
 
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
@@ -15,7 +17,6 @@ public final class MessageTimes {
     /** The name that Spring uses. */
     static final String NAME = "http.server.requests";
 
-    private static final String MESSAGES = "/streams/{stream_id}/topics/{topic_id}/messages";
     private static final String NONE = "none";
     private static final int STATUSES = 600;
     private static final String[] OUTCOMES = {
@@ -23,8 +24,8 @@ public final class MessageTimes {
     };
 
     private final MeterRegistry registry;
-    /** By method, path and status. */
-    private final AtomicReferenceArray<Timer> timers = new AtomicReferenceArray<>(4 * STATUSES);
+    /** By the pattern of the path, then by method and status. */
+    private final Map<String, AtomicReferenceArray<Timer>> byPattern = new ConcurrentHashMap<>();
 
     public MessageTimes(MeterRegistry registry) {
         this.registry = registry;
@@ -32,27 +33,29 @@ public final class MessageTimes {
 
     /**
      * @param get whether the method is GET; otherwise it is POST
-     * @param deferred whether the path ends with {@code /deferred}
+     * @param pattern of the path; one of a few constants
      * @param failure what the request ended with, if it has no response
      */
-    public void record(boolean get, boolean deferred, int status, @Nullable Throwable failure, long nanos) {
-        timer(get, deferred, status, failure).record(nanos, TimeUnit.NANOSECONDS);
+    public void record(boolean get, String pattern, int status, @Nullable Throwable failure, long nanos) {
+        timer(get, pattern, status, failure).record(nanos, TimeUnit.NANOSECONDS);
     }
 
-    private Timer timer(boolean get, boolean deferred, int status, @Nullable Throwable failure) {
+    private Timer timer(boolean get, String pattern, int status, @Nullable Throwable failure) {
         if (status < 0 || status >= STATUSES || failure != null) {
-            return register(get, deferred, status, failure);
+            return register(get, pattern, status, failure);
         }
-        int index = ((get ? 2 : 0) + (deferred ? 1 : 0)) * STATUSES + status;
+        AtomicReferenceArray<Timer> timers =
+                byPattern.computeIfAbsent(pattern, ignored -> new AtomicReferenceArray<>(2 * STATUSES));
+        int index = (get ? STATUSES : 0) + status;
         Timer timer = timers.get(index);
         if (timer == null) {
-            timer = register(get, deferred, status, null);
+            timer = register(get, pattern, status, null);
             timers.set(index, timer);
         }
         return timer;
     }
 
-    private Timer register(boolean get, boolean deferred, int status, @Nullable Throwable failure) {
+    private Timer register(boolean get, String pattern, int status, @Nullable Throwable failure) {
         String exception = failure == null ? NONE : failure.getClass().getSimpleName();
         int family = status / 100;
         return Timer.builder(NAME)
@@ -61,7 +64,7 @@ public final class MessageTimes {
                 .tag("method", get ? "GET" : "POST")
                 .tag("outcome", family > 0 && family < OUTCOMES.length ? OUTCOMES[family] : OUTCOMES[0])
                 .tag("status", Integer.toString(status))
-                .tag("uri", deferred ? MESSAGES + "/deferred" : MESSAGES)
+                .tag("uri", pattern)
                 .register(registry);
     }
 }

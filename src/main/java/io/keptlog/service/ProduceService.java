@@ -79,6 +79,20 @@ public final class ProduceService {
         return pending.content();
     }
 
+    /** Chooses a partition as {@link #produce} does, and appends the batch to it. */
+    Pending append(
+            Identifier stream,
+            Identifier topic,
+            Partitioning partitioning,
+            MessageBatch batch,
+            @Nullable Durability wanted) {
+        return appendAnywhere(stream, topic, partitioning, batch, wanted, writeDeadline());
+    }
+
+    Deadline writeDeadline() {
+        return Deadline.in(writeTimeout);
+    }
+
     private Pending appendAnywhere(
             Identifier stream,
             Identifier topic,
@@ -247,8 +261,12 @@ public final class ProduceService {
 
     /** Requests what {@link #await} would wait for, without waiting. */
     public void begin(Pending pending) {
-        strategies.of(pending.route().level()).begin(pending.appended().syncTarget());
+        requestSync(pending);
         observer.dispatched(pending.messages(), pending.bytes());
+    }
+
+    void requestSync(Pending pending) {
+        strategies.of(pending.route().level()).begin(pending.appended().syncTarget());
     }
 
     /**
@@ -260,7 +278,7 @@ public final class ProduceService {
         return await(pending, Deadline.in(writeTimeout));
     }
 
-    private Receipt await(Pending pending, Deadline deadline) {
+    Receipt await(Pending pending, Deadline deadline) {
         Route route = pending.route();
         Evidence evidence = strategies
                 .of(route.level())

@@ -9,6 +9,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.http.codec.ProduceCodec;
 import io.keptlog.http.edge.ErrorAdviceFixture;
+import io.keptlog.service.FormatGate;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
@@ -51,7 +52,10 @@ class IdempotentProduceTest {
         private Runnable check = () -> {};
 
         Endpoint(ServiceFixture server) {
-            handler = new ProduceHandler(new ProduceCodec(2_000_000, new BufferPool(), server.clock), server.produce);
+            handler = new ProduceHandler(
+                    new ProduceCodec(2_000_000, new BufferPool(), server.clock),
+                    server.produce,
+                    new FormatGate(server.catalogStore));
         }
 
         @PostMapping("/messages")

@@ -96,6 +96,24 @@ class OpenApiExamplesTest {
         assertThat(wrong).isEmpty();
     }
 
+    @Test
+    void everyFormOfEventsHasAnExampleThatWorks() {
+        JsonNode forms = root.get("/v3/api-docs")
+                .at("/paths/~1streams~1{stream_id}~1topics~1{topic_id}~1events/post/requestBody/content");
+        String topic = root.newTopic(1);
+        for (String type : forms.propertyNames()) {
+            JsonNode example = forms.path(type).path("example");
+            root.send(
+                            "POST",
+                            topic + "/events",
+                            example.isString() ? example.asString() : example.toString(),
+                            "Content-Type",
+                            type)
+                    .expect(201);
+        }
+        assertThat(root.get(topic + "/events").at("/events")).hasSize(9);
+    }
+
     /** An example cannot know an ID, so it would grant access to whichever stream has it. */
     @Test
     void theExampleUserGetsNoPermissionsForAStreamId() {

@@ -62,7 +62,7 @@ class OpenApiFileTest {
                         .path("tags")
                         .valueStream())
                 .map(tag -> tag.path("name").asString())
-                .startsWith("Streams", "Topics", "Messages")
+                .startsWith("Streams", "Topics", "Events", "Messages")
                 .endsWith("Cluster")
                 .doesNotHaveDuplicates();
     }

@@ -5,6 +5,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.message.MessageBatch.LittleEndian;
+import java.util.function.LongConsumer;
 import java.util.zip.CRC32C;
 
 /**
@@ -22,6 +23,7 @@ public final class BatchBuilder implements AutoCloseable {
     private static final int CAPACITY_MAX_BYTES = HEAD_ROOM_BYTES + Limits.BATCH_MAX_BYTES + TAIL_ROOM_BYTES;
 
     private final BufferPool pool;
+    private final LongConsumer memory;
     private final CRC32C crc = new CRC32C();
     private byte[] bytes;
     private int end = HEAD_ROOM_BYTES;
@@ -34,6 +36,12 @@ public final class BatchBuilder implements AutoCloseable {
 
     /** @param expectedBytes estimated size of all records */
     public BatchBuilder(BufferPool pool, int expectedBytes) {
+        this(pool, expectedBytes, bytes -> {});
+    }
+
+    /** @param memory is told before the array grows by this many bytes; may throw */
+    public BatchBuilder(BufferPool pool, int expectedBytes, LongConsumer memory) {
+        this.memory = memory;
         this.pool = pool;
         long wanted = (long) HEAD_ROOM_BYTES + Math.max(0, expectedBytes) + TAIL_ROOM_BYTES;
         this.bytes = pool.take((int) Math.min(wanted, CAPACITY_MAX_BYTES));
@@ -158,6 +166,24 @@ public final class BatchBuilder implements AutoCloseable {
         completedEnd = end;
     }
 
+    /**
+     * Adds a message of another batch as it is.
+     *
+     * @param position of its record, counted from the first one
+     */
+    public void copy(MessageBatch from, int position) {
+        if (record >= 0) {
+            throw new IllegalStateException("the previous message has not ended");
+        }
+        int start = from.bodyOffset() + position;
+        int length = LittleEndian.getInt(from.bytes(), start + RecordLayout.LENGTH);
+        reserve(length);
+        System.arraycopy(from.bytes(), start, bytes, end, length);
+        end += length;
+        completedEnd = end;
+        count++;
+    }
+
     /** The complete messages as one batch, without a message that has not ended. */
     public MessageBatch build() {
         if (count == 0) {
@@ -221,7 +247,9 @@ public final class BatchBuilder implements AutoCloseable {
                     "A batch can have at most " + Limits.BATCH_MAX_BYTES + " stored bytes.",
                     "messages");
         }
-        byte[] larger = pool.take((int) Math.min(CAPACITY_MAX_BYTES, Math.max(needed, bytes.length * 2L)));
+        int wanted = (int) Math.min(CAPACITY_MAX_BYTES, Math.max(needed, bytes.length * 2L));
+        memory.accept(BufferPool.lengthFor(wanted) - bytes.length);
+        byte[] larger = pool.take(wanted);
         System.arraycopy(bytes, HEAD_ROOM_BYTES, larger, HEAD_ROOM_BYTES, end - HEAD_ROOM_BYTES);
         pool.give(bytes);
         bytes = larger;

@@ -27,8 +27,7 @@ public record EventAttributes(byte @Nullable [] key, @Nullable String contentTyp
     public static final EventAttributes NONE = new EventAttributes(null, null, List.of());
 
     /** @throws KeptlogException INVALID_KEY_VALUE_LENGTH, INVALID_HEADER_VALUE, TOO_BIG_USER_HEADERS */
-    public EventAttributes {
-        headers = List.copyOf(headers);
+    public EventAttributes(byte @Nullable [] key, @Nullable String contentType, List<Header> headers) {
         if (key != null) {
             requireShort(key.length, "A key", ErrorCode.INVALID_KEY_VALUE_LENGTH, "key");
         }
@@ -42,6 +41,9 @@ public record EventAttributes(byte @Nullable [] key, @Nullable String contentTyp
                             + " bytes together.",
                     "headers");
         }
+        this.key = key;
+        this.contentType = contentType;
+        this.headers = List.copyOf(headers);
     }
 
     public record Header(byte[] name, byte[] value) {

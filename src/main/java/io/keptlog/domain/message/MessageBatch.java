@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param count messages, at least 1
  * @param bodyCrc CRC32C of the records
  * @param expectedOffset the only offset at which the batch may be stored, {@link #ANY_OFFSET} or {@link #ONLY_WHOLE}
+ * @param idempotencyKey never together with a producer, because a frame has room for one of them
  */
 public record MessageBatch(
         byte[] bytes,
@@ -29,12 +30,16 @@ public record MessageBatch(
         int count,
         int bodyCrc,
         @Nullable ProducerStamp producer,
-        long expectedOffset) {
+        long expectedOffset,
+        @Nullable IdempotencyKey idempotencyKey) {
     public static final long ANY_OFFSET = -1;
     /** Any offset, but a batch whose first messages are already stored is refused instead of being cut; see {@link #without}. */
     public static final long ONLY_WHOLE = -2;
 
     public MessageBatch {
+        if (producer != null && idempotencyKey != null) {
+            throw new IllegalArgumentException("a batch with a producer and an idempotency key");
+        }
         if (count < 1 || bodyLength < count * (long) RecordLayout.HEADER_BYTES) {
             throw new IllegalArgumentException("count=" + count + " does not fit bodyLength=" + bodyLength);
         }
@@ -42,6 +47,22 @@ public record MessageBatch(
             throw new IllegalArgumentException("bodyOffset=" + bodyOffset + " and bodyLength=" + bodyLength
                     + " exceed the array of " + bytes.length + " bytes");
         }
+    }
+
+    public MessageBatch(
+            byte[] bytes,
+            int bodyOffset,
+            int bodyLength,
+            int count,
+            int bodyCrc,
+            @Nullable ProducerStamp producer,
+            long expectedOffset) {
+        this(bytes, bodyOffset, bodyLength, count, bodyCrc, producer, expectedOffset, null);
+    }
+
+    /** The same messages, to be stored only if the partition has no batch with this key. */
+    public MessageBatch once(IdempotencyKey key) {
+        return new MessageBatch(bytes, bodyOffset, bodyLength, count, bodyCrc, producer, expectedOffset, key);
     }
 
     /** The same messages with the stamp of an idempotent producer. */
@@ -54,12 +75,12 @@ public record MessageBatch(
                             + count + " messages: the sequence must not exceed an unsigned 64-bit number.",
                     "Keptlog-Producer-Sequence");
         }
-        return new MessageBatch(bytes, bodyOffset, bodyLength, count, bodyCrc, stamp, expectedOffset);
+        return new MessageBatch(bytes, bodyOffset, bodyLength, count, bodyCrc, stamp, expectedOffset, idempotencyKey);
     }
 
     /** The same messages, to be stored only if the first of them gets this offset. */
     public MessageBatch at(long offset) {
-        return new MessageBatch(bytes, bodyOffset, bodyLength, count, bodyCrc, producer, offset);
+        return new MessageBatch(bytes, bodyOffset, bodyLength, count, bodyCrc, producer, offset, idempotencyKey);
     }
 
     public boolean mayBeStoredAt(long offset) {

@@ -11,7 +11,7 @@ import java.util.Arrays;
 
 /**
  * Reads strict JSON (RFC 8259) from a body in memory. The caller pulls one member after another. Strings are copied only if they contain
- * escapes or are not ASCII. Invalid JSON, and JSON that exceeds the depth or the number length in {@link Limits}, is refused with
+ * escapes or are not ASCII. Invalid JSON, and JSON that exceeds the depth or the number length of its {@link Rules}, is refused with
  * INVALID_FORMAT and the position of the byte. Memory use does not depend on depth or length. Not thread-safe.
  *
  * <p>The array must have {@link #SLACK_BYTES} after the body, of which the first is 0. No token may contain a 0, so looking ahead needs no
@@ -30,6 +30,7 @@ final class JsonScanner {
     private final byte[] bytes;
     private final int end;
     private final Place place;
+    private final Rules rules;
     private final JsonText unescaped = new JsonText();
     private int position;
     private int depth;
@@ -38,13 +39,23 @@ final class JsonScanner {
     private int textEnd;
     private boolean numberIsInteger;
 
+    /** @param loneSurrogates whether a string may have half of a surrogate pair, which becomes U+FFFD in its text */
+    record Rules(int depthMax, int numberMaxChars, boolean loneSurrogates) {
+        static final Rules OF_THE_API = new Rules(Limits.JSON_DEPTH_MAX, Limits.JSON_NUMBER_MAX_CHARS, false);
+    }
+
     JsonScanner(byte[] bytes, int length, Place place) {
+        this(bytes, length, place, Rules.OF_THE_API);
+    }
+
+    JsonScanner(byte[] bytes, int length, Place place, Rules rules) {
         if (bytes.length < length + SLACK_BYTES || bytes[length] != 0) {
             throw new IllegalArgumentException("no slack after the body");
         }
         this.bytes = bytes;
         this.end = length;
         this.place = place;
+        this.rules = rules;
         this.text = bytes;
     }
 
@@ -122,10 +133,15 @@ final class JsonScanner {
             throw place.refuse(
                     ErrorCode.INVALID_FORMAT, "The JSON value must be an " + (open == '{' ? "object." : "array."));
         }
-        if (++depth > Limits.JSON_DEPTH_MAX) {
-            throw notAccepted(position, "is nested deeper than " + Limits.JSON_DEPTH_MAX + " levels");
+        if (++depth > rules.depthMax) {
+            throw notAccepted(position, "is nested deeper than " + rules.depthMax + " levels");
         }
         position++;
+    }
+
+    /** Whether the depth was the reason for a refusal. */
+    boolean isTooDeep() {
+        return depth > rules.depthMax;
     }
 
     private void leave() {
@@ -241,8 +257,8 @@ final class JsonScanner {
             boolean hasSign = bytes[stop + 1] == '+' || bytes[stop + 1] == '-';
             stop = afterDigits(hasSign ? stop + 2 : stop + 1, "expected a digit");
         }
-        if (stop - position > Limits.JSON_NUMBER_MAX_CHARS) {
-            throw notAccepted(position, "has a number longer than " + Limits.JSON_NUMBER_MAX_CHARS + " characters");
+        if (stop - position > rules.numberMaxChars) {
+            throw notAccepted(position, "has a number longer than " + rules.numberMaxChars + " characters");
         }
         numberIsInteger = stop == integerEnd;
         text = bytes;
@@ -341,6 +357,7 @@ final class JsonScanner {
      */
     static final class JsonText {
         private static final byte[] EMPTY = new byte[0];
+        private static final int REPLACEMENT_CHARACTER = 0xFFFD;
 
         private byte[] resolved = EMPTY;
         private int length;
@@ -428,7 +445,11 @@ final class JsonScanner {
                 }
             }
             if (codePoint >= Character.MIN_SURROGATE && codePoint <= Character.MAX_SURROGATE) {
-                throw scanner.notAccepted(at, "has a surrogate without its other half, which is no Unicode character");
+                if (!scanner.rules.loneSurrogates) {
+                    throw scanner.notAccepted(
+                            at, "has a surrogate without its other half, which is no Unicode character");
+                }
+                codePoint = REPLACEMENT_CHARACTER;
             }
             putCodePoint(codePoint);
             return p;

@@ -16,6 +16,7 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.InstantSource;
 import java.util.Arrays;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,13 +55,14 @@ public final class ProduceCodec {
      * Reads Iggy's SendMessages.
      *
      * @param storesKey whether the messages keep the key that routes them
+     * @param memory is told before the batch takes this many more bytes than the body, as it does when many short messages get a key
      * @throws io.keptlog.domain.KeptlogException INVALID_FORMAT (not JSON, not base64), INVALID_COMMAND (not SendMessages),
      *     INVALID_MESSAGES_COUNT, TOO_MANY_MESSAGES, TOO_BIG_USER_HEADERS, INVALID_HEADER_KEY, INVALID_HEADER_VALUE,
      *     TOO_BIG_MESSAGE_PAYLOAD, EMPTY_MESSAGE_PAYLOAD, INVALID_KEY_VALUE_LENGTH, PAYLOAD_TOO_LARGE, REQUEST_TIMEOUT
      */
-    public ProduceBody readJson(InputStream body, long contentLength, boolean storesKey) {
+    public ProduceBody readJson(InputStream body, long contentLength, boolean storesKey, LongConsumer memory) {
         try (RequestBody whole = RequestBody.read(body, contentLength, bodyMaxBytes, pool)) {
-            var batch = new BatchBuilder(pool, whole.length());
+            var batch = new BatchBuilder(pool, whole.length(), memory);
             try {
                 var parser = new SendMessagesParser(
                         whole.bytes(), whole.length(), batch, randomIds, Micros.now(clock), storesKey);
@@ -139,22 +141,6 @@ public final class ProduceCodec {
         }
     }
 
-    /** As {@link #readJson(InputStream, long, boolean)}, without keys. */
-    public ProduceBody readJson(InputStream body, long contentLength) {
-        return readJson(body, contentLength, false);
-    }
-
-    /** The same as the other form, without attributes. */
-    public ProduceBody readOctetStream(
-            InputStream body, long contentLength, Partitioning partitioning, @Nullable String messageId) {
-        return readOctetStream(body, contentLength, partitioning, EventAttributes.NONE, messageId);
-    }
-
-    /** The same as the other form, without attributes. */
-    public long readNdjson(InputStream body, long contentLength, BatchSink sink) {
-        return readNdjson(body, contentLength, EventAttributes.NONE, sink);
-    }
-
     /** A short body does not need an array for a full batch. */
     private static int expectedOfLines(long contentLength) {
         return contentLength < 0 || contentLength > Limits.NDJSON_BATCH_BYTES
@@ -192,7 +178,7 @@ public final class ProduceCodec {
         return new Partitioning.MessagesKey(bytes);
     }
 
-    private static MessageIds messageId(@Nullable String text) {
+    static MessageIds messageId(@Nullable String text) {
         var id = new MessageIds();
         if (text != null) {
             byte[] bytes = text.getBytes(StandardCharsets.ISO_8859_1);

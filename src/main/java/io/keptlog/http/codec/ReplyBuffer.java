@@ -47,6 +47,14 @@ final class ReplyBuffer implements AutoCloseable {
         length += text.length;
     }
 
+    /** Text of at most 32 KiB. */
+    void put(String ascii) throws IOException {
+        room(ascii.length());
+        for (int i = 0; i < ascii.length(); i++) {
+            bytes[length++] = (byte) ascii.charAt(i);
+        }
+    }
+
     void put(char ascii) throws IOException {
         room(1);
         bytes[length++] = (byte) ascii;

@@ -8,12 +8,15 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.http.edge.BoundedRequest.Bounds;
 import io.keptlog.http.edge.BoundedRequest.LineLength;
 import io.keptlog.http.edge.BoundedRequest.SizeAndSpeed;
+import io.keptlog.http.edge.MessageRequests.Route;
 import jakarta.servlet.FilterChain;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpFilter;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
+import java.io.Closeable;
 import java.io.IOException;
+import java.util.Collections;
 import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpHeaders;
@@ -21,7 +24,7 @@ import org.springframework.http.HttpHeaders;
 /**
  * Admits requests while the server has room for them. Until it has ended, each request of a user counts in the {@link RequestBudget}, and its
  * body has a share of it. Requests without credentials reach only public paths; their bodies must be small and fast,
- * and need no share. Refused requests get 413, 415 (compressed bodies), 429 or 503 before anything is read or stored.
+ * and need no share. Refused requests get 413, 415 (a content coding that is not offered), 429 or 503 before anything is read or stored.
  */
 final class AdmissionFilter extends HttpFilter {
     private static final String NDJSON = "application/x-ndjson";
@@ -88,9 +91,9 @@ final class AdmissionFilter extends HttpFilter {
     }
 
     /** A request whose body is limited while it is read, and its share of the memory for bodies; null if it needs none. */
-    private record Admitted(HttpServletRequest request, RequestBudget.@Nullable Share share) implements AutoCloseable {
+    private record Admitted(HttpServletRequest request, @Nullable Closeable share) implements Closeable {
         @Override
-        public void close() {
+        public void close() throws IOException {
             if (share != null) {
                 share.close();
             }
@@ -98,18 +101,28 @@ final class AdmissionFilter extends HttpFilter {
     }
 
     private Admitted checkBody(
-            @Nullable Caller caller, boolean produce, HttpServletRequest request, HttpServletResponse response) {
+            @Nullable Caller caller, boolean produce, HttpServletRequest request, HttpServletResponse response)
+            throws IOException {
+        boolean messages = caller != null && produce;
+        ContentCoding coding = hasBody(request) ? coding(request, response, messages) : null;
+        if (caller != null && produce && Route.of(request.getRequestURI()) == Route.EVENTS) {
+            // The handler admits the body, because the query decides how it is read.
+            var body = new MessageBody(request, coding, settings, budget, caller.userId());
+            return new Admitted(body, body);
+        }
         if (!hasBody(request)) {
             return new Admitted(request, null);
         }
-        if (hasEncoding(request)) {
-            response.setHeader(HttpHeaders.ACCEPT_ENCODING, "identity");
-            throw new KeptlogException(
-                    ErrorCode.UNSUPPORTED_MEDIA_TYPE,
-                    "The body must not be compressed: remove the Content-Encoding header.",
-                    "content-encoding");
-        }
         long declared = request.getContentLengthLong();
+        if (caller != null && produce && (coding != null || (declared >= 0 && !isLines(request)))) {
+            var body = new MessageBody(request, coding, settings, budget, caller.userId());
+            if (isLines(request)) {
+                body.admitWatchedLines();
+            } else {
+                body.admitWhole();
+            }
+            return new Admitted(body, body);
+        }
         if (caller != null && produce && isLines(request)) {
             // An ndjson body may be endless and slow, because somebody may pipe a log into it. It needs little memory
             // unless a line is long.
@@ -142,9 +155,29 @@ final class AdmissionFilter extends HttpFilter {
         return request.getContentLengthLong() > 0 || request.getHeader(HttpHeaders.TRANSFER_ENCODING) != null;
     }
 
-    private static boolean hasEncoding(HttpServletRequest request) {
-        String encoding = request.getHeader(HttpHeaders.CONTENT_ENCODING);
-        return encoding != null && !encoding.isBlank() && !encoding.strip().equalsIgnoreCase("identity");
+    /**
+     * Null for a body that is not compressed.
+     *
+     * @param messages only such bodies may be compressed
+     */
+    private static @Nullable ContentCoding coding(
+            HttpServletRequest request, HttpServletResponse response, boolean messages) {
+        if (request.getHeader(HttpHeaders.CONTENT_ENCODING) == null) {
+            return null;
+        }
+        String encoding = String.join(",", Collections.list(request.getHeaders(HttpHeaders.CONTENT_ENCODING)));
+        if (encoding.isBlank() || encoding.strip().equalsIgnoreCase("identity")) {
+            return null;
+        }
+        return ContentCoding.parse(encoding).filter(coding -> messages).orElseThrow(() -> {
+            response.setHeader(HttpHeaders.ACCEPT_ENCODING, messages ? ContentCoding.ALL : "identity");
+            return new KeptlogException(
+                    ErrorCode.UNSUPPORTED_MEDIA_TYPE,
+                    messages
+                            ? "Content-Encoding must be one of " + ContentCoding.ALL + "."
+                            : "The body must not be compressed: remove the Content-Encoding header.",
+                    "content-encoding");
+        });
     }
 
     private static boolean isLines(HttpServletRequest request) {
@@ -153,6 +186,7 @@ final class AdmissionFilter extends HttpFilter {
     }
 
     private static boolean isProduce(HttpServletRequest request) {
-        return "POST".equals(request.getMethod()) && request.getRequestURI().endsWith("/messages");
+        String path = request.getRequestURI();
+        return "POST".equals(request.getMethod()) && (path.endsWith("/messages") || Route.of(path) == Route.EVENTS);
     }
 }

@@ -39,6 +39,7 @@ final class CrossOrigin {
             "Iggy-Durability",
             "Iggy-View",
             "Keptlog-Count",
+            "Keptlog-Cursor",
             "Keptlog-First-Offset",
             "Keptlog-Gap",
             "Keptlog-Next-Offset",

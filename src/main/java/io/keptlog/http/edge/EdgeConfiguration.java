@@ -87,6 +87,8 @@ public class EdgeConfiguration implements WebMvcConfigurer {
                 String keep = EncodedSolidusHandling.PASS_THROUGH.getValue();
                 connector.setEncodedSolidusHandling(keep);
                 connector.setEncodedReverseSolidusHandling(keep);
+                // A form is an event like any other body, not a source of parameters.
+                connector.setParseBodyMethods("");
                 if (connector.getProtocolHandler() instanceof HttpProtocol fair) {
                     fair.maxConnectionsPerAddress(settings.connectionsPerAddress(), proxies::contains);
                     drain.add(fair);

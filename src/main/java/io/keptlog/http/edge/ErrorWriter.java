@@ -7,6 +7,7 @@ import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.util.LinkedHashMap;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpHeaders;
 import org.springframework.http.MediaType;
@@ -17,6 +18,8 @@ import tools.jackson.databind.json.JsonMapper;
  * adds. It is written without Spring's converters, because errors also happen before and outside of Spring MVC.
  */
 public final class ErrorWriter {
+    private static final Pattern EVENTS = Pattern.compile("/streams/[^/]+/topics/[^/]+/events(/.*)?");
+
     private ErrorWriter() {}
 
     /** Answers a request that no controller has seen. */
@@ -58,6 +61,9 @@ public final class ErrorWriter {
         response.setContentType(MediaType.APPLICATION_JSON_VALUE);
         if (status == 401) {
             response.setHeader(HttpHeaders.WWW_AUTHENTICATE, "Bearer");
+            if (wantsBasicChallenge(request)) {
+                response.addHeader(HttpHeaders.WWW_AUTHENTICATE, "Basic realm=\"Keptlog\", charset=\"UTF-8\"");
+            }
         }
         if (error.retryAfterSeconds() > 0) {
             response.setHeader(HttpHeaders.RETRY_AFTER, Integer.toString(error.retryAfterSeconds()));
@@ -70,6 +76,15 @@ public final class ErrorWriter {
         response.setContentLength(body.length);
         response.getOutputStream().write(body);
         response.flushBuffer();
+    }
+
+    /** Some senders of events send the credentials of their URL only when asked. A page with an outdated token must not open a login dialog. */
+    private static boolean wantsBasicChallenge(HttpServletRequest request) {
+        String path = request.getRequestURI();
+        String credentials = request.getHeader(HttpHeaders.AUTHORIZATION);
+        boolean pageWithToken =
+                credentials != null && credentials.startsWith("Bearer ") && request.getHeader("Sec-Fetch-Site") != null;
+        return path != null && EVENTS.matcher(path).matches() && !pageWithToken;
     }
 
     /** A request that Tomcat could not parse has no path. */

@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param requestBodyBytes largest request body; for ndjson, largest line
  * @param plainBodyBytes largest body without messages
+ * @param decodedLinesBytes largest compressed body of lines, after decoding
  * @param inFlightBytes memory for all request bodies in progress
  * @param writesPerUser produce requests that one user may have in progress
  * @param connections maximum number of connections
@@ -22,6 +23,7 @@ import org.jspecify.annotations.Nullable;
 public record HttpSettings(
         long requestBodyBytes,
         long plainBodyBytes,
+        long decodedLinesBytes,
         long inFlightBytes,
         int writesPerUser,
         int connections,

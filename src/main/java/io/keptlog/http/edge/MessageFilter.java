@@ -3,6 +3,7 @@ package io.keptlog.http.edge;
 
 import io.keptlog.access.Authenticator;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.http.edge.MessageRequests.Route;
 import jakarta.servlet.FilterChain;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpFilter;
@@ -11,7 +12,6 @@ import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpHeaders;
 import org.springframework.security.core.context.SecurityContextHolder;
 import org.springframework.security.web.firewall.RequestRejectedException;
@@ -26,7 +26,6 @@ import org.springframework.web.util.UriUtils;
 final class MessageFilter extends HttpFilter {
     private static final String STREAMS = "/streams/";
     private static final String TOPICS = "/topics/";
-    private static final String MESSAGES = "/messages";
 
     private final PathFirewall firewall = new PathFirewall();
     private final CrossOrigin origins;
@@ -56,32 +55,29 @@ final class MessageFilter extends HttpFilter {
             throws ServletException, IOException {
         String path = request.getRequestURI();
         boolean get = request.getMethod().equals("GET");
-        boolean deferred = path.endsWith(MessageRequests.DEFERRED);
-        Map<String, String> variables = get || request.getMethod().equals("POST")
-                ? variables(deferred ? path.substring(0, path.length() - MessageRequests.DEFERRED.length()) : path)
-                : null;
-        if (variables == null || isRefused(request)) {
+        Route route = get || request.getMethod().equals("POST") ? Route.of(path) : null;
+        if (route == null || isRefused(request)) {
             chain.doFilter(request, response);
             return;
         }
         long startNanos = System.nanoTime();
         Throwable failure = null;
         try {
-            request.setAttribute(HandlerMapping.URI_TEMPLATE_VARIABLES_ATTRIBUTE, variables);
+            request.setAttribute(HandlerMapping.URI_TEMPLATE_VARIABLES_ATTRIBUTE, variables(path));
             if (origins.allow(request, response)) {
                 SecurityConfiguration.HEADERS.writeHeaders(request, response);
-                authenticated(get, deferred, request, response);
+                authenticated(get, route, request, response);
             }
         } catch (Throwable e) {
             failure = e;
             throw e;
         } finally {
             SecurityContextHolder.clearContext();
-            times.record(get, deferred, response.getStatus(), failure, System.nanoTime() - startNanos);
+            times.record(get, route.pattern(), response.getStatus(), failure, System.nanoTime() - startNanos);
         }
     }
 
-    private void authenticated(boolean get, boolean deferred, HttpServletRequest request, HttpServletResponse response)
+    private void authenticated(boolean get, Route route, HttpServletRequest request, HttpServletResponse response)
             throws ServletException, IOException {
         try {
             authenticator
@@ -95,7 +91,7 @@ final class MessageFilter extends HttpFilter {
             var ownRequest = (HttpServletRequest) admitted;
             var ownResponse = (HttpServletResponse) reply;
             try {
-                handler.handle(get, deferred, ownRequest, ownResponse);
+                handler.handle(get, route, ownRequest, ownResponse);
             } catch (Exception e) {
                 errors.answer(e, ownRequest, ownResponse);
             } catch (Error e) {
@@ -133,20 +129,23 @@ final class MessageFilter extends HttpFilter {
         return true;
     }
 
-    /** The variables of {@link MessageRequests#PATH}; null for any other path. */
-    static @Nullable Map<String, String> variables(String path) {
+    /** Where the topic's name ends in a path below a topic; −1 for any other path. */
+    static int topicEnd(String path) {
         int streamEnd = path.startsWith(STREAMS) ? path.indexOf('/', STREAMS.length()) : -1;
         if (streamEnd <= STREAMS.length() || !path.startsWith(TOPICS, streamEnd)) {
-            return null;
+            return -1;
         }
         int topic = streamEnd + TOPICS.length();
         int topicEnd = path.indexOf('/', topic);
-        if (topicEnd <= topic || path.length() != topicEnd + MESSAGES.length() || !path.endsWith(MESSAGES)) {
-            return null;
-        }
+        return topicEnd > topic ? topicEnd : -1;
+    }
+
+    /** The variables of a path that has a {@link Route}. */
+    static Map<String, String> variables(String path) {
+        int streamEnd = path.indexOf('/', STREAMS.length());
         return Map.of(
                 "stream_id", decoded(path.substring(STREAMS.length(), streamEnd)),
-                "topic_id", decoded(path.substring(topic, topicEnd)));
+                "topic_id", decoded(path.substring(streamEnd + TOPICS.length(), topicEnd(path))));
     }
 
     private static String decoded(String segment) {

@@ -6,6 +6,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
+import java.io.Closeable;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -58,6 +59,11 @@ public final class RequestBudget {
         this.allRequests = allRequests;
         this.fewRequests = Math.max(1, allRequests / FEW_REQUESTS_PART);
         this.writesPerUser = writesPerUser;
+    }
+
+    /** The most that one request can get while nobody else has any. */
+    long largestShare() {
+        return Math.min(totalBytes, Math.max(fullBodyBytes, totalBytes / 2));
     }
 
     /** Memory that a body needs: an array for the body and one for the batch that it becomes. */
@@ -120,7 +126,7 @@ public final class RequestBudget {
     }
 
     /** What one request has taken until it is closed. Must be closed exactly once. Used by one thread. */
-    final class Share implements AutoCloseable {
+    final class Share implements Closeable {
         private final int userId;
         private final int writes;
         private long bytes;

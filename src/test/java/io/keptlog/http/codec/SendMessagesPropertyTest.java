@@ -57,7 +57,7 @@ class SendMessagesPropertyTest {
         } catch (SendMessagesOracle.Refused e) {
             refusal = String.valueOf(e.getMessage());
         }
-        try (ProduceBody actual = codec.readJson(new ByteArrayInputStream(body), body.length, true)) {
+        try (ProduceBody actual = codec.readJson(new ByteArrayInputStream(body), body.length, true, bytes -> {})) {
             if (expected == null) {
                 throw new AssertionError("taken, but " + refusal + ": " + shown);
             }

@@ -46,7 +46,8 @@ class MessageFilterTest {
                 "/"
             })
     void aPathIsTakenApartAsSpringDoes(String path) {
-        assertThat(MessageFilter.variables(path)).isEqualTo(bySpring(path));
+        boolean found = MessageRequests.Route.of(path) == MessageRequests.Route.MESSAGES;
+        assertThat(found ? MessageFilter.variables(path) : null).isEqualTo(bySpring(path));
     }
 
     @ParameterizedTest

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.domain.message;
+
+import com.google.common.hash.Hashing;
+import java.nio.ByteBuffer;
+import java.util.zip.CRC32;
+import java.util.zip.CRC32C;
+
+/**
+ * Marks a batch that is to be stored only once. The hashes are stored in the batch's frame, so they must never change.
+ *
+ * @param high with {@code low}, the first 96 bits of the SHA-256 of the client's key
+ * @param bodyHash CRC32C and CRC32 of the request's body. It finds a client's mistake, so it need not resist an attack
+ * @param windowSeconds how long the topic remembers keys
+ */
+public record IdempotencyKey(long high, int low, long bodyHash, int windowSeconds) {
+    /** An expected offset that no log reaches: the append finds the stored batch, or fails with OFFSET_MISMATCH. */
+    public static final long ONLY_LOOK = Long.MAX_VALUE;
+
+    public static IdempotencyKey of(byte[] key, byte[] body, int length, int windowSeconds) {
+        ByteBuffer hash = ByteBuffer.wrap(Hashing.sha256().hashBytes(key).asBytes());
+        var first = new CRC32C();
+        first.update(body, 0, length);
+        var second = new CRC32();
+        second.update(body, 0, length);
+        return new IdempotencyKey(
+                hash.getLong(), hash.getInt(), first.getValue() << Integer.SIZE | second.getValue(), windowSeconds);
+    }
+}

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.codec;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.keptlog.domain.message.BufferPool;
+import io.keptlog.http.codec.EventForm.Split;
+import io.keptlog.http.codec.MessageIds.RandomIds;
+import io.keptlog.service.EventSink;
+import java.io.ByteArrayInputStream;
+import java.io.FilterInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.function.LongConsumer;
+
+/** Reads the bodies of requests that send events. Thread-safe; blocks only while it reads the body. */
+public final class EventCodec {
+    /** Of an event's JSON. With the three levels of a reply around it, common parsers can still read it. */
+    static final int DEPTH_MAX = 100;
+
+    private final int bodyMaxBytes;
+    private final BufferPool pool;
+    private final RandomIds randomIds = new RandomIds();
+
+    /** @param bodyMaxBytes maximum for a body; if its lines are split while they arrive, for one line */
+    public EventCodec(int bodyMaxBytes, BufferPool pool) {
+        this.bodyMaxBytes = bodyMaxBytes;
+        this.pool = pool;
+    }
+
+    /**
+     * Gives the events of a body to the sink. After an error, the sink may have got some of them.
+     *
+     * @param contentLength −1 when unknown
+     * @param memory is told before more bytes are taken than the body or its read buffer need
+     * @return how many events have nothing where their key should be
+     * @throws KeptlogException names the cause and the event; also what the sink throws
+     */
+    public long read(InputStream body, long contentLength, EventForm form, EventSink sink, LongConsumer memory) {
+        var splitter = new EventSplitter(form, sink, randomIds);
+        try {
+            if (form.isStreamed()) {
+                lines(new WholeLength(body, contentLength), form, splitter, memory);
+            } else {
+                try (RequestBody whole = RequestBody.read(body, contentLength, bodyMaxBytes, pool)) {
+                    sink.body(whole.bytes(), whole.length());
+                    split(whole, form, splitter, memory);
+                }
+            }
+        } catch (IOException e) {
+            throw RequestBody.broken(e);
+        }
+        return splitter.withoutKey();
+    }
+
+    private void split(RequestBody whole, EventForm form, EventSplitter splitter, LongConsumer memory)
+            throws IOException {
+        String type = form.shared().contentType();
+        if (form.split() == Split.NONE) {
+            splitter.single(whole.bytes(), whole.length());
+        } else if (form.split() == Split.LINES) {
+            lines(new ByteArrayInputStream(whole.bytes(), 0, whole.length()), form, splitter, memory);
+        } else if (Utf8Text.charset(whole.bytes(), whole.length(), type).equals(UTF_8)) {
+            splitter.json(whole.bytes(), whole.length());
+        } else {
+            memory.accept(BufferPool.lengthFor(Math.min(3L * whole.length(), bodyMaxBytes)));
+            InputStream text = Utf8Text.of(new ByteArrayInputStream(whole.bytes(), 0, whole.length()), type);
+            try (RequestBody converted = RequestBody.read(text, -1, bodyMaxBytes, pool)) {
+                splitter.json(converted.bytes(), converted.length());
+            }
+        }
+    }
+
+    private void lines(InputStream body, EventForm form, EventSplitter splitter, LongConsumer memory)
+            throws IOException {
+        try (var lines = new TextLines(Utf8Text.of(body, form.shared().contentType()), bodyMaxBytes, pool, memory)) {
+            while (lines.next()) {
+                splitter.line(lines.bytes(), lines.length(), lines.index());
+            }
+        }
+    }
+
+    /** Fails instead of ending before the declared length, so that half a line does not become an event. */
+    private static final class WholeLength extends FilterInputStream {
+        private final long declared;
+        private long received;
+
+        WholeLength(InputStream body, long declared) {
+            super(body);
+            this.declared = declared;
+        }
+
+        @Override
+        public int read(byte[] into, int offset, int length) throws IOException {
+            int count = in.read(into, offset, length);
+            if (count < 0 && received < declared) {
+                throw RequestBody.endedEarly(received, declared);
+            }
+            received += Math.max(0, count);
+            return count;
+        }
+    }
+}

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.codec;
+
+import io.keptlog.domain.message.EventAttributes;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a request says about the events in its body.
+ *
+ * @param shared what each event gets: the request's key, content type and headers
+ * @param keyFrom where each event has its key
+ * @param messageId the id of a single event, as the client wrote it
+ * @param atomic whether the request has an idempotency key, so that lines too are read as a whole before any is stored
+ */
+public record EventForm(
+        Split split, EventAttributes shared, @Nullable KeyPointer keyFrom, @Nullable String messageId, boolean atomic) {
+    public enum Split {
+        NONE,
+        LINES,
+        ARRAY,
+        /** The {@code events} of an object as a read returns it. */
+        EVENTS;
+
+        /** The way that a content type asks for. */
+        public static Split of(@Nullable String contentType) {
+            String type = ContentTypes.essence(contentType);
+            return switch (type) {
+                case ContentTypes.CLOUDEVENTS_BATCH -> ARRAY;
+                case "application/vnd.keptlog.events+json" -> EVENTS;
+                default -> ContentTypes.isNdjson(type) ? LINES : NONE;
+            };
+        }
+    }
+
+    /** Whether the body may be endless. */
+    public boolean isStreamed() {
+        return split == Split.LINES && !atomic;
+    }
+}

@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.codec;
+
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.http.codec.EventForm.Split;
+import io.keptlog.http.codec.MessageIds.RandomIds;
+import io.keptlog.service.EventSink;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes events of one body or its lines: finds each one's bytes, content type, key and id. All arrays have the slack that a {@link JsonScanner} needs.
+ * Not thread-safe.
+ */
+final class EventSplitter {
+    private final EventForm form;
+    private final EventSink sink;
+    private final RandomIds randomIds;
+    private final MessageIds id;
+    private final Place place = new Place();
+    private final String type;
+    private @Nullable LineTypes lineTypes;
+    /** What the pointer found in the last value that was read. */
+    private byte @Nullable [] key;
+
+    private long events;
+    private long withoutKey;
+
+    /** The attributes of lines that are JSON, and of those that are not. */
+    private record LineTypes(EventAttributes json, EventAttributes other) {}
+
+    EventSplitter(EventForm form, EventSink sink, RandomIds randomIds) {
+        this.form = form;
+        this.sink = sink;
+        this.randomIds = randomIds;
+        this.id = ProduceCodec.messageId(form.messageId());
+        this.type = ContentTypes.essence(form.shared().contentType());
+    }
+
+    long withoutKey() {
+        return withoutKey;
+    }
+
+    void single(byte[] body, int length) {
+        if (form.keyFrom() != null) {
+            var unused = isJson(body, length);
+        }
+        add(keyed(form.shared()), body, 0, length);
+    }
+
+    /** Lines of plain text are never JSON. If the sender named no type, objects and arrays are, but not a line such as {@code 42}. */
+    void line(byte[] line, int length, long index) {
+        if (lineTypes == null) {
+            lineTypes = lineTypes();
+        }
+        boolean mayBeJson = ContentTypes.isNdjson(type)
+                || ContentTypes.isJson(type)
+                || (ContentTypes.saysNothing(type) && (line[0] == '{' || line[0] == '['));
+        EventAttributes attributes;
+        try {
+            boolean json = (mayBeJson || form.keyFrom() != null) && isJson(line, length);
+            attributes = keyed(json && mayBeJson ? lineTypes.json : lineTypes.other);
+        } catch (KeptlogException e) {
+            throw at("lines[" + index + "]", e);
+        }
+        add(attributes, line, 0, length);
+    }
+
+    private LineTypes lineTypes() {
+        String sent =
+                ContentTypes.inUtf8(Objects.requireNonNullElse(form.shared().contentType(), ""));
+        boolean keepsType =
+                !ContentTypes.isNdjson(type) && !ContentTypes.isJson(type) && !ContentTypes.saysNothing(type);
+        return new LineTypes(
+                form.shared().withContentType(ContentTypes.isJson(type) ? sent : ContentTypes.JSON),
+                form.shared().withContentType(keepsType ? sent : ContentTypes.TEXT));
+    }
+
+    /** Also finds the key. JSON that is too deep for that is refused, because its event would silently go to another partition. */
+    private boolean isJson(byte[] bytes, int length) {
+        JsonScanner json = scanner(bytes, length, 0);
+        try {
+            value(json);
+            json.requireEnd();
+            return true;
+        } catch (KeptlogException e) {
+            if (e.code() != ErrorCode.INVALID_FORMAT || (json.isTooDeep() && form.keyFrom() != null)) {
+                throw e;
+            }
+            key = null;
+            return false;
+        }
+    }
+
+    /** @param levelsAround of each event in this body */
+    private JsonScanner scanner(byte[] bytes, int length, int levelsAround) {
+        var json = new JsonScanner(
+                bytes, length, place, new JsonScanner.Rules(EventCodec.DEPTH_MAX + levelsAround, length, true));
+        json.seek(Utf8Text.markLength(bytes, length));
+        return json;
+    }
+
+    private void value(JsonScanner json) {
+        KeyPointer pointer = form.keyFrom();
+        if (pointer == null) {
+            json.skipValue();
+        } else {
+            key = pointer.find(json);
+        }
+    }
+
+    /** An array, or an object with {@code events}. */
+    void json(byte[] body, int length) {
+        if (form.split() == Split.ARRAY) {
+            array(scanner(body, length, 1));
+        } else {
+            new EventsParser(
+                            scanner(body, length, EventsParser.LEVELS_AROUND_DATA),
+                            place,
+                            id,
+                            form.shared(),
+                            this::addParsed)
+                    .parse();
+        }
+    }
+
+    private void array(JsonScanner json) {
+        if (json.peek() != '[') {
+            throw new KeptlogException(
+                    ErrorCode.INVALID_FORMAT,
+                    "The body must be a JSON array. To store it as one event, send split=none.");
+        }
+        EventAttributes shared = form.shared()
+                .withContentType(
+                        type.equals(ContentTypes.CLOUDEVENTS_BATCH)
+                                ? "application/cloudevents+json"
+                                : ContentTypes.JSON);
+        for (boolean more = json.beginArray(); more; more = json.nextElement()) {
+            json.peek();
+            int start = json.position();
+            EventAttributes attributes;
+            try {
+                value(json);
+                attributes = keyed(shared);
+            } catch (KeptlogException e) {
+                throw at("events[" + events + "]", json.isTooDeep() ? tooDeep() : e);
+            }
+            add(attributes, json.body(), start, json.position() - start);
+        }
+        json.requireEnd();
+    }
+
+    private void addParsed(EventAttributes attributes, byte[] payload, int from, int length) {
+        if (form.keyFrom() != null) {
+            byte[] alone = new byte[length + JsonScanner.SLACK_BYTES];
+            System.arraycopy(payload, from, alone, 0, length);
+            var unused = isJson(alone, length);
+        }
+        add(keyed(attributes), payload, from, length);
+    }
+
+    private EventAttributes keyed(EventAttributes attributes) {
+        if (form.keyFrom() == null) {
+            return attributes;
+        }
+        if (form.atomic() && events > 0) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "A request with an idempotency key and key_from must be a single event, because it goes to one partition.",
+                    "key_from");
+        }
+        withoutKey += key == null ? 1 : 0;
+        return attributes.withKey(key);
+    }
+
+    private void add(EventAttributes attributes, byte[] payload, int from, int length) {
+        if (id.isZero()) {
+            randomIds.next(id);
+        }
+        sink.add(attributes, payload, from, length, id.high(), id.low());
+        id.set(0, 0);
+        events++;
+    }
+
+    private static KeptlogException tooDeep() {
+        return new KeptlogException(
+                ErrorCode.INVALID_FORMAT, "The JSON is nested deeper than " + EventCodec.DEPTH_MAX + " levels.");
+    }
+
+    private static KeptlogException at(String place, KeptlogException e) {
+        return new KeptlogException(e.code(), place + ": " + e.reason(), Objects.requireNonNullElse(e.field(), place));
+    }
+}

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.codec;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.message.RecordReader;
+import io.keptlog.domain.message.Slice.RecordRun;
+import io.keptlog.service.EventPage;
+import io.keptlog.service.EventPage.PartitionGap;
+import java.io.IOException;
+import java.io.OutputStream;
+
+/**
+ * Writes a page of events ({@link EventJson}) as one object, as lines or as server-sent events. Thread-safe. All methods leave the page and the
+ * stream open, and fail as those of {@link PollWriter} do.
+ */
+public final class EventWriter {
+    private final BufferPool pool;
+
+    public EventWriter(BufferPool pool) {
+        this.pool = pool;
+    }
+
+    /** @param exactBytes whether every payload is written as base64 */
+    public void writeJson(EventPage page, boolean exactBytes, OutputStream out) throws IOException {
+        try (var buffer = new ReplyBuffer(pool, out)) {
+            var json = new EventJson(buffer, pool, exactBytes);
+            buffer.put("{\"events\":[");
+            events(page, json, buffer, "", "},", "}");
+            buffer.put("],\"gaps\":[");
+            for (int i = 0; i < page.gaps().size(); i++) {
+                buffer.put(i == 0 ? "" : ",");
+                json.gap(page.gaps().get(i));
+            }
+            buffer.put("],\"cursor\":\"" + page.cursor() + "\"}");
+            buffer.finish();
+        }
+    }
+
+    /** A line for each gap, as {@code {"gap": …}}, then one for each event. */
+    public void writeLines(EventPage page, boolean exactBytes, OutputStream out) throws IOException {
+        try (var buffer = new ReplyBuffer(pool, out)) {
+            var json = new EventJson(buffer, pool, exactBytes);
+            for (PartitionGap gap : page.gaps()) {
+                buffer.put("{\"gap\":");
+                json.gap(gap);
+                buffer.put("}\n");
+            }
+            events(page, json, buffer, "", "}\n", "}\n");
+            buffer.finish();
+        }
+    }
+
+    /** The last gap or event has the cursor as its id, so a reader never resumes behind something that it has not received. */
+    public void writeServerSent(EventPage page, boolean exactBytes, OutputStream out) throws IOException {
+        try (var buffer = new ReplyBuffer(pool, out)) {
+            var json = new EventJson(buffer, pool, exactBytes);
+            String end = "\nid: " + page.cursor() + "\n\n";
+            for (int i = 0; i < page.gaps().size(); i++) {
+                buffer.put("event: gap\ndata: ");
+                json.gap(page.gaps().get(i));
+                buffer.put(i == page.gaps().size() - 1 && page.parts().isEmpty() ? end : "\n\n");
+            }
+            events(page, json, buffer, "data: ", "}\n\n", "}" + end);
+            buffer.finish();
+        }
+    }
+
+    /** The first server-sent event. */
+    public static void writeCursor(String cursor, OutputStream out) throws IOException {
+        out.write(("event: cursor\ndata: {\"cursor\":\"" + cursor + "\"}\nid: " + cursor + "\n\n").getBytes(US_ASCII));
+    }
+
+    public static void writeHeartbeat(OutputStream out) throws IOException {
+        out.write("event: heartbeat\ndata: {}\n\n".getBytes(US_ASCII));
+    }
+
+    public void writePayload(RecordReader message, OutputStream out) throws IOException {
+        try (var buffer = new ReplyBuffer(pool, out)) {
+            buffer.raw(message.records(), message.payloadPosition(), message.payloadLength());
+            buffer.finish();
+        }
+    }
+
+    private static void events(
+            EventPage page, EventJson json, ReplyBuffer buffer, String before, String after, String afterLast)
+            throws IOException {
+        int left = page.parts().stream().mapToInt(part -> part.slice().count()).sum();
+        for (EventPage.Part part : page.parts()) {
+            for (RecordRun run : part.slice().runs()) {
+                var message = new RecordReader(run);
+                while (message.next()) {
+                    buffer.put(before);
+                    json.open(part.partitionId(), message);
+                    buffer.put(--left == 0 ? afterLast : after);
+                }
+            }
+        }
+    }
+}

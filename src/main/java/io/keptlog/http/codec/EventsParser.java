@@ -1,0 +1,253 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.codec;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Limits;
+import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.domain.message.EventAttributes.Header;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Parses the {@code events} of an object as a read returns it ({@link EventJson}). Other members of that object are skipped; unknown members of an
+ * event are refused. For one body; not thread-safe.
+ */
+final class EventsParser {
+    static final int LEVELS_AROUND_DATA = 3;
+
+    private final JsonScanner json;
+    private final Place place;
+    private final MessageIds id;
+    private final EventAttributes shared;
+    private final Receiver receiver;
+    private final Set<String> seen = new HashSet<>();
+    private final List<Header> headers = new ArrayList<>();
+    private int headersBytes;
+    private byte @Nullable [] key;
+    private @Nullable String contentType;
+    private @Nullable ByteBuffer payload;
+
+    interface Receiver {
+        void event(EventAttributes attributes, byte[] payload, int from, int length);
+    }
+
+    /**
+     * @param id is set to each event's id before the receiver gets the event
+     * @param shared the request's key replaces that of each event; its headers are added where an event has none of their name
+     */
+    EventsParser(JsonScanner json, Place place, MessageIds id, EventAttributes shared, Receiver receiver) {
+        this.json = json;
+        this.place = place;
+        this.id = id;
+        this.shared = shared;
+        this.receiver = receiver;
+    }
+
+    void parse() {
+        json.requireKind('{', "an object with the member events");
+        boolean found = false;
+        for (boolean more = json.beginObject(); more; more = json.nextMember()) {
+            if (name().equals("events")) {
+                place.top("events");
+                json.refuseTwice(found);
+                found = true;
+                json.requireKind('[', "an array");
+                int index = 0;
+                for (boolean next = json.beginArray(); next; next = json.nextElement()) {
+                    event("events[" + index++ + "]");
+                }
+                place.top("");
+            } else {
+                json.skipValue();
+            }
+        }
+        json.requireEnd();
+        if (!found) {
+            throw new KeptlogException(ErrorCode.INVALID_COMMAND, "The member events is missing.", "events");
+        }
+    }
+
+    private String name() {
+        return new String(
+                json.text(),
+                json.textBase(),
+                Math.min(json.textEnd() - json.textBase(), Limits.NAME_SHOWN_CHARS),
+                UTF_8);
+    }
+
+    private void event(String path) {
+        place.top(path);
+        json.requireKind('{', "an object");
+        seen.clear();
+        headers.clear();
+        headersBytes = 0;
+        key = null;
+        contentType = null;
+        payload = null;
+        for (boolean more = json.beginObject(); more; more = json.nextMember()) {
+            String name = name();
+            place.top(path + "." + name);
+            json.refuseTwice(!seen.add(name));
+            member(name);
+            place.top(path);
+        }
+        if (payload == null) {
+            throw place.refuse(ErrorCode.INVALID_COMMAND, "An event needs one of data, text and base64.");
+        }
+        receiver.event(attributes(), payload.array(), payload.arrayOffset() + payload.position(), payload.remaining());
+    }
+
+    private void member(String name) {
+        switch (name) {
+            case "partition_id", "offset", "time", "delivery_count" -> json.skipValue();
+            case "data" -> {
+                json.peek();
+                int start = json.position();
+                json.skipValue();
+                payload(ByteBuffer.wrap(json.body(), start, json.position() - start));
+            }
+            case "text" -> unlessNull(() -> payload(ByteBuffer.wrap(string())));
+            case "base64" -> unlessNull(() -> payload(ByteBuffer.wrap(base64())));
+            case "id" -> unlessNull(this::id);
+            case "key" -> unlessNull(() -> key = value());
+            case "content_type" -> unlessNull(() -> contentType = new String(string(), UTF_8));
+            case "headers" -> unlessNull(this::headers);
+            case "other_headers" -> unlessNull(this::otherHeaders);
+            default -> throw place.refuse(
+                    ErrorCode.INVALID_COMMAND,
+                    "Unknown member. An event has one of data, text and base64, and may have id, key, content_type, headers and other_headers.");
+        }
+    }
+
+    private void unlessNull(Runnable read) {
+        if (json.peek() == 'n') {
+            json.readNull();
+        } else {
+            read.run();
+        }
+    }
+
+    private void payload(ByteBuffer bytes) {
+        if (payload != null) {
+            throw place.refuse(ErrorCode.INVALID_COMMAND, "An event can have only one of data, text and base64.");
+        }
+        payload = bytes;
+    }
+
+    private void id() {
+        byte[] text = json.peek() == '"' ? string() : literal();
+        if (!id.readText(text, 0, text.length)) {
+            throw place.refuse(
+                    ErrorCode.INVALID_COMMAND, "Must be a decimal number up to 2^128 - 1, 32 hex digits or a UUID.");
+        }
+    }
+
+    private void headers() {
+        json.requireKind('{', "an object");
+        for (boolean more = json.beginObject(); more; more = json.nextMember()) {
+            header(Arrays.copyOfRange(json.text(), json.textBase(), json.textEnd()), value());
+        }
+    }
+
+    private void otherHeaders() {
+        String form = "an array of objects with name and value";
+        json.requireKind('[', form);
+        for (boolean more = json.beginArray(); more; more = json.nextElement()) {
+            json.requireKind('{', form);
+            Map<String, byte[]> parts = new HashMap<>();
+            for (boolean next = json.beginObject(); next && parts.size() <= 2; next = json.nextMember()) {
+                json.refuseTwice(parts.put(name(), value()) != null);
+            }
+            byte[] name = parts.get("name");
+            byte[] value = parts.get("value");
+            if (name == null || value == null || parts.size() > 2) {
+                throw place.refuse(ErrorCode.INVALID_COMMAND, "Must be " + form + ".");
+            }
+            header(name, value);
+        }
+    }
+
+    private void header(byte[] name, byte[] value) {
+        // Stops early; the exact limit is checked with the whole event.
+        headersBytes += 1 + name.length + value.length;
+        if (headersBytes > EventAttributes.MAX_BYTES) {
+            throw place.refuse(
+                    ErrorCode.TOO_BIG_USER_HEADERS, "Can have at most " + EventAttributes.MAX_BYTES + " bytes.");
+        }
+        headers.add(here(() -> new Header(name, value)));
+    }
+
+    private EventAttributes attributes() {
+        Set<String> own = headers.stream().map(EventsParser::foldedName).collect(Collectors.toSet());
+        shared.headers().stream()
+                .filter(header -> !own.contains(foldedName(header)))
+                .forEach(headers::add);
+        String type = contentType == null && seen.contains("data") ? ContentTypes.JSON : contentType;
+        return here(() -> new EventAttributes(shared.key() == null ? key : shared.key(), type, headers));
+    }
+
+    private static String foldedName(Header header) {
+        return new String(header.name(), ISO_8859_1).toLowerCase(Locale.ROOT);
+    }
+
+    /** Names the present member in an error. */
+    private <T> T here(Supplier<T> checked) {
+        try {
+            return checked.get();
+        } catch (KeptlogException e) {
+            throw place.refuse(e.code(), e.reason());
+        }
+    }
+
+    /** A key, or the name or value of a header. A number or a boolean counts as its text. */
+    private byte[] value() {
+        byte first = json.peek();
+        if (first == '"') {
+            return string();
+        }
+        if (first == '{' && json.beginObject() && name().equals("base64")) {
+            byte[] bytes = base64();
+            if (!json.nextMember()) {
+                return bytes;
+            }
+        } else if (first != '{' && first != '[' && first != 'n') {
+            return literal();
+        }
+        throw place.refuse(ErrorCode.INVALID_COMMAND, "Must be a string, or an object whose only member is base64.");
+    }
+
+    private byte[] literal() {
+        int start = json.position();
+        json.skipValue();
+        return Arrays.copyOfRange(json.body(), start, json.position());
+    }
+
+    private byte[] string() {
+        json.requireKind('"', "a string");
+        json.readString();
+        return Arrays.copyOfRange(json.text(), json.textBase(), json.textEnd());
+    }
+
+    private byte[] base64() {
+        byte[] text = string();
+        byte[] bytes = Base64Text.decode(text, 0, text.length);
+        if (bytes == null) {
+            throw place.refuse(ErrorCode.INVALID_FORMAT, Base64Text.problem(text, 0, text.length));
+        }
+        return bytes;
+    }
+}

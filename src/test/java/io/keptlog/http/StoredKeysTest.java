@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.Reply;
+import org.junit.jupiter.api.Test;
+import org.springframework.beans.factory.annotation.Autowired;
+
+/** A message keeps the key that routed it. */
+@ServerTest
+class StoredKeysTest {
+    @Autowired
+    Client root;
+
+    @Test
+    void everyFormOfBodyStoresItsKey() {
+        String topic = root.newTopic(1);
+        String key = "'partitioning': {'kind': 'messages_key', 'value': '/wA='}";
+        String messages = "'messages': [{'payload': 'YQ=='}, {'payload': 'Yg==', 'user_headers': 'AQI='}]";
+        root.post(topic + "/messages", "{" + key + "," + messages + "}").expect(201);
+        root.post(topic + "/messages", "{" + messages + "," + key + "}").expect(201);
+        root.send("POST", topic + "/messages", "c", "Content-Type", Client.BYTES, "Keptlog-Key", "k1")
+                .expect(201);
+        root.send("POST", topic + "/messages", "d\n\ne", "Content-Type", Client.NDJSON, "Keptlog-Key", "k2")
+                .expect(201);
+        root.produce(topic, 0, "f");
+
+        Reply polled = root.poll(topic, "kind=first");
+        assertThat(polled.payloads()).containsExactly("a", "b", "a", "b", "c", "d", "", "e", "f");
+        assertThat(polled.at("/messages").valueStream().map(message -> message.path("key")
+                        .asString("none")))
+                .containsExactly("/wA=", "/wA=", "/wA=", "/wA=", "azE=", "azI=", "azI=", "azI=", "none");
+        polled.has("/messages/3/user_headers", "AQI=").has("/messages/4/header/user_headers_length", 0);
+        assertThat(polled.at("/messages/4/user_headers")).isEmpty();
+    }
+}
