@@ -128,6 +128,7 @@ class ZooKeeperSessionTest {
 
     /** ZooKeeper accepts 60 connections from one address, so abandoned ones would lock the broker out after a long outage. */
     @Test
+    @Tag("long")
     @Tag("release")
     void afterAnOutageTheBookKeeperClientHasOneNewSession() throws Exception {
         var server = new ZooKeeperServer(directory.toFile(), directory.toFile(), 1_000);
