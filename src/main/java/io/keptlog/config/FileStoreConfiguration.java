@@ -97,10 +97,15 @@ public class FileStoreConfiguration {
                 reports,
                 offsets::clamp,
                 meters);
+        OpenFileLimit openFiles = OpenFileLimit.ofProcess();
+        openFiles.checkPartitions(state.streams().values().stream()
+                .flatMap(stream -> stream.topics().values().stream())
+                .mapToInt(topic -> topic.partitions().size())
+                .sum());
         return LogManager.open(
                 environment,
-                LogSettings.defaults()
-                        .withFlushAgeMillis((int) properties.flushAge().toMillis()),
+                LogSettings.defaults().withPartitionsMax(openFiles.partitions()).withFlushAgeMillis((int)
+                        properties.flushAge().toMillis()),
                 new CatalogView(
                         state.streams().values().stream()
                                 .map(StreamEntry::topics)

@@ -221,7 +221,8 @@ public record KeptlogProperties(
 
     /** A broker needs the other half of its heap for its partitions, and for entries on their way to and from bookies. */
     HeapShares heapShares() {
-        return new HeapShares(Runtime.getRuntime().maxMemory() / (cluster.metadataUri() == null ? 1 : 2));
+        return new HeapShares(
+                Runtime.getRuntime().maxMemory() / (cluster.metadataUri() == null ? 1 : 2), OpenFileLimit.ofProcess());
     }
 
     long pendingBytes() {
@@ -285,7 +286,7 @@ public record KeptlogProperties(
      *
      * @param heapBytes the part of the heap that requests share
      */
-    record HeapShares(long heapBytes) {
+    record HeapShares(long heapBytes, OpenFileLimit openFiles) {
         private static final int CONNECTIONS_MIN = 64;
 
         /** For request bodies being processed: a quarter of the heap, but at least enough for the largest body. */
@@ -293,9 +294,11 @@ public record KeptlogProperties(
             return Math.max(RequestBudget.heldBy(largestBodyBytes), heapBytes / 4);
         }
 
-        /** All connections together take at most two fifths of the heap. */
+        /** All connections together take at most two fifths of the heap, and their part of the open files. */
         int connections() {
-            return Math.clamp(heapBytes * 2 / 5 / CONNECTION_BYTES, CONNECTIONS_MIN, CONNECTIONS_MAX);
+            return Math.min(
+                    openFiles.connections(),
+                    Math.clamp(heapBytes * 2 / 5 / CONNECTION_BYTES, CONNECTIONS_MIN, CONNECTIONS_MAX));
         }
 
         /** At most three quarters of the connections, so that writers can always connect. */

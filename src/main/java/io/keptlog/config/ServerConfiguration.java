@@ -154,6 +154,7 @@ public class ServerConfiguration {
         HttpSettings httpSettings(KeptlogProperties properties, Environment environment) {
             int connections = environment.getProperty(
                     MAX_CONNECTIONS, Integer.class, properties.heapShares().connections());
+            OpenFileLimit.ofProcess().checkConnections(connections);
             Integer perAddress = properties.maxConnectionsPerAddress();
             return new HttpSettings(
                     properties.maxRequestBody().toBytes(),

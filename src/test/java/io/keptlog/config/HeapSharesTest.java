@@ -22,7 +22,7 @@ class HeapSharesTest {
     @ParameterizedTest
     @ValueSource(longs = {198, 256, 512, 1024, 4096})
     void bodiesConnectionsAndThePoolFitBesideTheServer(long mebibytes) {
-        var shares = new HeapShares(mebibytes * MIB);
+        var shares = new HeapShares(mebibytes * MIB, new OpenFileLimit(65_536));
         long bodies = shares.bodyBytes(Limits.REQUEST_BODY_DEFAULT_BYTES);
         long connections = (long) shares.connections() * KeptlogProperties.CONNECTION_BYTES;
         long pooled = (long) SIZES_OF_ARRAYS * shares.pooledClassBytes();
@@ -33,11 +33,12 @@ class HeapSharesTest {
 
     @Test
     void aLargeHeapHasTheLimitsAndASmallOneOf512MebibytesHasTwoThousandReaders() {
-        var large = new HeapShares(4096 * MIB);
+        var large = new HeapShares(4096 * MIB, new OpenFileLimit(65_536));
         assertThat(large.connections()).isEqualTo(KeptlogProperties.CONNECTIONS_MAX);
         assertThat(large.liveReaders()).isEqualTo(KeptlogProperties.LIVE_READERS_DEFAULT);
         assertThat(large.liveReadersPerUser()).isEqualTo(KeptlogProperties.LIVE_READERS_PER_USER_DEFAULT);
-        assertThat(new HeapShares(495 * MIB).liveReadersPerUser()).isGreaterThan(2_100);
+        assertThat(new HeapShares(495 * MIB, new OpenFileLimit(65_536)).liveReadersPerUser())
+                .isGreaterThan(2_100);
     }
 
     @Test
@@ -52,7 +53,18 @@ class HeapSharesTest {
     @Test
     void aHeapOf256MebibytesHasRoomForBatchesOf1000MessagesFrom32ConnectionsOfOneUser() {
         long bodyBytes = 370_000;
-        long ofOneUser = new HeapShares(256 * MIB).bodyBytes(Limits.REQUEST_BODY_DEFAULT_BYTES) / 2;
+        long ofOneUser =
+                new HeapShares(256 * MIB, new OpenFileLimit(65_536)).bodyBytes(Limits.REQUEST_BODY_DEFAULT_BYTES) / 2;
         assertThat(ofOneUser).isGreaterThanOrEqualTo(36 * RequestBudget.heldBy(bodyBytes));
+    }
+
+    @Test
+    void connectionsReadersAndPartitionsFitIntoTheOpenFiles() {
+        var openFiles = new OpenFileLimit(1024);
+        var shares = new HeapShares(4096 * MIB, openFiles);
+        assertThat(shares.connections()).isEqualTo(448);
+        assertThat(shares.liveReaders()).isEqualTo(336);
+        assertThat(openFiles.partitions()).isEqualTo(448);
+        assertThat(new OpenFileLimit(65_536).partitions()).isEqualTo(57_216);
     }
 }
