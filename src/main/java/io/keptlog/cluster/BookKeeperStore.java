@@ -130,7 +130,8 @@ public final class BookKeeperStore implements AutoCloseable {
         pendingBytes = new SharedBytes(settings.pendingBytesMax());
         ReadMemory readMemory = ReadMemory.ofHeap();
         defaultPolicy = settings.defaultPolicy();
-        storage = new PartitionStorage(metadata, client, bookieMonitor, pendingBytes, clock, readMemory);
+        storage = new PartitionStorage(
+                metadata, client, bookieMonitor, pendingBytes, clock, readMemory, settings.consumerLimit());
         ownership = new PartitionOwnership(catalog, brokers, storage, executor);
         router = new PartitionRouter(brokers, ownership);
         handover = new PartitionHandover(brokers, ownership, peers, executor);

@@ -7,6 +7,7 @@ import io.grpc.InsecureServerCredentials;
 import io.grpc.ServerCredentials;
 import io.keptlog.cluster.bookies.RackPolicy;
 import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.storage.ConsumerLimit;
 import java.time.Duration;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
@@ -37,11 +38,19 @@ public record ClusterSettings(
         Duration writeTimeout,
         long pendingBytesMax,
         long auditBytesPerSecond,
-        RackPolicy racks) {
+        RackPolicy racks,
+        ConsumerLimit consumerLimit) {
     private static final long DEPTH_AUDIT_MIN_BYTES = 64L << 10;
     private static final long DEPTH_AUDIT_MAX_BYTES = 1L << 30;
 
+    /** With the longest names, the list of so many consumers fits into one message between brokers. */
+    private static final int CONSUMERS_PER_PARTITION_MAX = 100_000;
+
     public ClusterSettings {
+        if (consumerLimit.perPartition() > CONSUMERS_PER_PARTITION_MAX) {
+            throw new IllegalArgumentException("keptlog.max-consumers-per-partition must be at most "
+                    + CONSUMERS_PER_PARTITION_MAX + " in a cluster, but is " + consumerLimit.perPartition());
+        }
         if (sessionTimeout.toMillis() < 2_000 || sessionTimeout.toMillis() > 60_000) {
             throw new IllegalArgumentException(
                     "session-timeout must be from 2s to 60s, but is " + sessionTimeout.toMillis() + "ms");

@@ -17,6 +17,7 @@ import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.metrics.ClusterMeters;
 import io.keptlog.metrics.ServiceMeters;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.PartitionLogs;
 import io.keptlog.storage.RecoveryReports;
@@ -94,7 +95,8 @@ public class ClusterConfiguration {
                     properties.writeTimeout(),
                     properties.pendingBytes(),
                     cluster.auditRate().toBytes(),
-                    new RackPolicy(cluster.minRacksPerWriteQuorum(), cluster.enforceMinRacks()));
+                    new RackPolicy(cluster.minRacksPerWriteQuorum(), cluster.enforceMinRacks()),
+                    new ConsumerLimit(properties.maxConsumersPerPartition()));
         } catch (IllegalArgumentException e) {
             throw new KeptlogException(ErrorCode.INVALID_CONFIGURATION, "keptlog.cluster: " + e.getMessage() + ".");
         }

@@ -10,6 +10,7 @@ import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.metrics.StoreMeters;
 import io.keptlog.service.LocalClaims;
 import io.keptlog.service.OpenLogs;
+import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.PartitionLogs;
 import io.keptlog.storage.RecoveryReports.QuarantineFiles;
 import io.keptlog.storage.file.DataDirectory;
@@ -74,7 +75,11 @@ public class FileStoreConfiguration {
             JournalEnvironment environment,
             KeptlogProperties properties) {
         return FileOffsetStore.open(
-                data, reports, environment, properties.flushAge().toMillis());
+                data,
+                reports,
+                environment,
+                properties.flushAge().toMillis(),
+                new ConsumerLimit(properties.maxConsumersPerPartition()));
     }
 
     @Bean

@@ -7,6 +7,7 @@ import io.keptlog.domain.Limits;
 import io.keptlog.http.edge.RequestBudget;
 import io.keptlog.http.edge.TrustedProxies;
 import io.keptlog.service.UserService;
+import io.keptlog.storage.ConsumerLimit;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -33,6 +34,7 @@ import org.springframework.util.unit.DataSize;
  * @param maxWritesInFlightPerUser concurrent produce requests of one user; more get 429
  * @param maxConnectionsPerAddress connections from one address; more are closed at once; absent = three quarters of all connections
  * @param maxGroupsPerTopic consumer groups of one topic; every user who may read the topic can create them, and each takes space in the catalog
+ * @param maxConsumersPerPartition consumers and groups that have a stored offset in one partition
  * @param maxPermissionsPerLevel streams in the permissions of one user, and topics in each of these streams
  * @param accessLog stdout, or a directory that gets one file of JSON lines a day; absent = no access log
  * @param allowedOrigins origins of the browser pages that may call the API (CORS); empty = none
@@ -56,6 +58,7 @@ public record KeptlogProperties(
         @DefaultValue("1024") int maxWritesInFlightPerUser,
         @Nullable Integer maxConnectionsPerAddress,
         @DefaultValue("1000") int maxGroupsPerTopic,
+        @DefaultValue("" + ConsumerLimit.DEFAULT_PER_PARTITION) int maxConsumersPerPartition,
         @DefaultValue("" + UserService.PERMISSIONS_PER_LEVEL_DEFAULT) int maxPermissionsPerLevel,
         @Nullable String accessLog,
         @DefaultValue List<String> allowedOrigins,
@@ -199,6 +202,7 @@ public record KeptlogProperties(
                     "must be at least " + REQUEST_BODY_MIN_BYTES + " bytes, but is " + maxDecodedLines.toBytes());
         }
         requirePositive("max-groups-per-topic", maxGroupsPerTopic);
+        requirePositive("max-consumers-per-partition", maxConsumersPerPartition);
         requirePositive("max-permissions-per-level", maxPermissionsPerLevel);
         if (accessLog != null && accessLog.isBlank()) {
             throw refused("access-log", "must be stdout or a directory, but is empty");

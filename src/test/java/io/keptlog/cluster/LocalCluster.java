@@ -21,6 +21,7 @@ import io.keptlog.domain.catalog.CatalogChange.TopicCreated;
 import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions.Compression;
+import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
@@ -190,7 +191,8 @@ public final class LocalCluster implements AutoCloseable {
                         Duration.ofSeconds(WRITE_TIMEOUT_SECONDS),
                         Limits.LEDGER_PENDING_DEFAULT_BYTES,
                         Limits.DEPTH_AUDIT_DEFAULT_BYTES,
-                        RackPolicy.DEFAULT),
+                        RackPolicy.DEFAULT,
+                        ConsumerLimit.DEFAULT),
                 InstantSource.system());
         broker.takePartitions();
         Awaitility.await("its share of the partitions")

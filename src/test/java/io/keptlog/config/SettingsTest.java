@@ -96,6 +96,7 @@ class SettingsTest {
                 "keptlog.max-bytes-in-flight|1MB|keptlog.max-request-body",
                 "keptlog.max-writes-in-flight-per-user|0|keptlog.max-writes-in-flight-per-user",
                 "keptlog.max-groups-per-topic|0|keptlog.max-groups-per-topic",
+                "keptlog.max-consumers-per-partition|-1|keptlog.max-consumers-per-partition",
                 "keptlog.max-permissions-per-level|0|keptlog.max-permissions-per-level",
                 "keptlog.max-body-without-messages|128B|keptlog.max-body-without-messages",
                 "keptlog.allowed-origins|example.org/x|keptlog.allowed-origins",

@@ -10,6 +10,7 @@ import io.keptlog.system.harness.Reply;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -28,6 +29,9 @@ import org.springframework.test.context.TestPropertySource;
             "keptlog.max-request-body=" + AdmissionTest.LARGEST + "B",
             "keptlog.max-bytes-in-flight=1300000B",
             "keptlog.max-writes-in-flight-per-user=4",
+            "keptlog.max-groups-per-topic=1",
+            "keptlog.max-consumers-per-partition=1",
+            "keptlog.max-permissions-per-level=1",
             "server.tomcat.max-connections=" + 4 * AdmissionTest.REQUESTS
         })
 class AdmissionTest {
@@ -154,5 +158,25 @@ class AdmissionTest {
                         RawSocket.head("POST", "/users/login", JSON, "Transfer-Encoding: chunked")
                                 + "\r\n10\r\n{\"username\":\"abc\r\n2000\r\n" + piece + "\r\n0\r\n\r\n")
                 .refused(413);
+    }
+
+    @Test
+    void theLimitsOnGroupsConsumersAndPermissionsAreSettings() {
+        String topic = root.newTopic(1);
+        root.produce(topic, 0, "a");
+        root.post(topic + "/consumer-groups", "{'name': 'first'}").expect(200, 201);
+        root.storeOffset(topic, 0, "first", 0).expect(204);
+        String twoStreams = "{'global': {}, 'streams': {'1': {'read_stream': true}, '2': {'read_stream': true}}}";
+        Map.of(
+                        root.post(topic + "/consumer-groups", "{'name': 'second'}"), "max-groups-per-topic",
+                        root.storeOffset(topic, 0, "second", 0), "max-consumers-per-partition",
+                        root.get(topic + "/messages?consumer_id=second&kind=next&auto_commit=true"),
+                                "max-consumers-per-partition",
+                        root.put(
+                                        "/users/" + root.newUser("null") + "/permissions",
+                                        "{'permissions': " + twoStreams + "}"),
+                                "max-permissions-per-level")
+                .forEach((reply, setting) ->
+                        assertThat(reply.refused(400).text("/reason")).contains("keptlog." + setting));
     }
 }

@@ -67,6 +67,7 @@ public final class PartitionStorage {
     private final InstantSource clock;
     private final ClusterReports reports;
     private final ReadMemory readMemory;
+    private final ConsumerLimit consumerLimit;
     private final Executor background = new PriorityExecutor(Thread::startVirtualThread);
     private final AtomicLong offsetWrites = new AtomicLong();
 
@@ -79,7 +80,9 @@ public final class PartitionStorage {
             BookieMonitor bookieMonitor,
             SharedBytes pendingBytes,
             InstantSource clock,
-            ReadMemory readMemory) {
+            ReadMemory readMemory,
+            ConsumerLimit consumerLimit) {
+        this.consumerLimit = consumerLimit;
         this.metadata = metadata;
         this.client = client;
         this.bookieMonitor = bookieMonitor;
@@ -456,7 +459,7 @@ public final class PartitionStorage {
                 name(spec),
                 policy,
                 bookieMonitor,
-                ConsumerLimit.DEFAULT,
+                consumerLimit,
                 offsetWrites,
                 ledgerId -> reports.add(lostOffsets(spec, ledgerId)));
     }

@@ -69,9 +69,12 @@ public final class FileOffsetStore implements OffsetStore {
      * @throws DataDirectoryException the directory cannot be read
      */
     public static FileOffsetStore open(
-            DataDirectory data, RecoveryReports reports, JournalEnvironment environment, long flushAgeMillis) {
-        return open(
-                data, reports, environment, settings(data).withFlushAgeMillis(flushAgeMillis), ConsumerLimit.DEFAULT);
+            DataDirectory data,
+            RecoveryReports reports,
+            JournalEnvironment environment,
+            long flushAgeMillis,
+            ConsumerLimit limit) {
+        return open(data, reports, environment, settings(data).withFlushAgeMillis(flushAgeMillis), limit);
     }
 
     static JournalSettings settings(DataDirectory data) {

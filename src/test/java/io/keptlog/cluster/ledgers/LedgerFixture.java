@@ -21,6 +21,7 @@ import io.keptlog.domain.PartitionSpec.LogOptions;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.message.RecordLayout;
 import io.keptlog.domain.message.Slice.RecordRun;
+import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.TestBatches;
@@ -90,7 +91,13 @@ public final class LedgerFixture implements AutoCloseable {
 
     PartitionStorage storage(ClusterMetadata metadata, ReadMemory readMemory) {
         return new PartitionStorage(
-                metadata, client, monitor, new SharedBytes(64 << 20), InstantSource.system(), readMemory);
+                metadata,
+                client,
+                monitor,
+                new SharedBytes(64 << 20),
+                InstantSource.system(),
+                readMemory,
+                ConsumerLimit.DEFAULT);
     }
 
     public static PartitionSpec newSpec(Durability durability) {
