@@ -170,7 +170,9 @@ public final class HttpProtocol extends Http11NioProtocol {
         }
 
         private static boolean isFrom(byte[] client, SocketWrapperBase<NioChannel> connection) {
-            InetAddress address = connection.getSocket().getIOChannel().socket().getInetAddress();
+            // Null if another thread is closing the connection.
+            SocketChannel channel = connection.getSocket().getIOChannel();
+            InetAddress address = channel == null ? null : channel.socket().getInetAddress();
             return address != null && Arrays.equals(client, LoginThrottle.network(address));
         }
     }
