@@ -21,7 +21,7 @@ export const OFFSET_POLICIES = {
   persisted: {title: 'Persisted', text: 'Stored offsets also survive a power failure. Storing one waits for the disk.'},
 };
 
-export const RETENTION_LIMITS = 'Retention deletes only full segments that all consumers have read.';
+export const RETENTION_LIMITS = 'Retention deletes only messages that all consumers have read.';
 
 /** Labels of topic options; hints replace the server's own descriptions. */
 export const TOPIC_OPTIONS = {

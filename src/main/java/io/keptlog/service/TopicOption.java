@@ -42,15 +42,14 @@ public enum TopicOption {
             OptionKind.UINT64,
             true,
             "a duration such as \"7 days\", microseconds, \"unlimited\", or 0 for the server's default",
-            "Age after which the oldest sealed segments are deleted, by the time their newest message was appended.",
+            "Age after which messages are deleted. They may stay a quarter of it longer, and while a consumer has not read them.",
             text -> neverOr(text, Quantities.micros(text)),
             o -> Long.toUnsignedString(o.messageExpiryMicros())),
     MAX_TOPIC_SIZE(
             OptionKind.UINT64,
             true,
             "a size of at least segment_size such as \"10 GiB\", bytes, \"unlimited\", or 0 for the server's default",
-            "Limit for the topic's sealed segments, divided among its partitions; the oldest ones are deleted above"
-                    + " it.",
+            "Limit for all partitions together. The oldest segments are deleted as long as the rest still fills it.",
             text -> neverOr(text, Quantities.bytes(text)),
             o -> Long.toUnsignedString(o.maxTopicSizeBytes())),
     SEGMENT_SIZE(

@@ -151,7 +151,7 @@ final class LogAppender implements SyncTarget {
                 space.requireSpaceToCome();
                 return null;
             }
-            roll(tail, next);
+            roll(tail, next, Long.MAX_VALUE);
         }
     }
 
@@ -240,17 +240,17 @@ final class LogAppender implements SyncTarget {
                 space.requireSpaceToCome();
                 return false;
             }
-            roll(log.end(), next);
+            roll(log.end(), next, space.spaceAfterEarlySeal());
         }
         return true;
     }
 
     /** Makes a prepared file the active segment. Call with the lock held. */
-    private void roll(Tail last, PreparedSegment next) {
+    private void roll(Tail last, PreparedSegment next, long spaceMaxBytes) {
         var header = new SegmentHeader(log.ref(), log.spec().incarnation(), last.endOffset(), context.nowMicros());
         LogSegment segment;
         try {
-            segment = createSegment(next, header);
+            segment = createSegment(next, header, spaceMaxBytes);
         } catch (NoSpaceException e) {
             space.giveBackNext(next);
             throw context.shortage(log.ref(), e);
@@ -272,10 +272,12 @@ final class LogAppender implements SyncTarget {
     }
 
     /** Gives up the lock meanwhile; {@link #rolling} keeps other appends out. */
-    private LogSegment createSegment(PreparedSegment next, SegmentHeader header) throws IOException {
+    private LogSegment createSegment(PreparedSegment next, SegmentHeader header, long spaceMaxBytes)
+            throws IOException {
         rolling = true;
         lock.unlock();
         try {
+            next.space().shrinkTo(spaceMaxBytes);
             return LogSegment.create(directory, context.mappings(), next, header);
         } finally {
             lock.lock();

@@ -118,6 +118,14 @@ final class SegmentPreallocator {
         return null;
     }
 
+    /** Under the lock: the space to leave in the file that was taken for a segment that may stay empty. */
+    long spaceAfterEarlySeal() {
+        // While an appender waits for a next file, a step may still be extending this one.
+        return wantedNextEnd > 0 || log.spec().options().preallocateSegments()
+                ? Long.MAX_VALUE
+                : SegmentHeader.FIRST_FRAME_POSITION + AHEAD_MIN_BYTES;
+    }
+
     /** Under the lock: the file that was taken is the active one now. */
     void installed() {
         installing = false;

@@ -48,6 +48,15 @@ final class SegmentSpace {
         }
     }
 
+    /** Gives space back. Only for the owner of a file that has no frames yet, and that the background task has no more work for. */
+    void shrinkTo(long end) throws IOException {
+        if (end < allocatedEnd) {
+            open().truncate(end);
+            allocatedEnd = end;
+            readyEnd = Math.min(readyEnd, end);
+        }
+    }
+
     /** Makes all allocated space ready without writing zeros, which is enough when no writer waits for an fsync. */
     void useAllocated() {
         readyEnd = Math.max(readyEnd, allocatedEnd);

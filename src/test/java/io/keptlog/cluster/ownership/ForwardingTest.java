@@ -10,6 +10,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.keptlog.cluster.BookKeeperStore;
 import io.keptlog.cluster.LocalCluster;
 import io.keptlog.domain.ConsumerKey;
+import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.PartitionRef;
@@ -46,6 +47,19 @@ class ForwardingTest {
         withTwoBrokers("::1", (log, offsets) -> {
             append(log, "message");
             assertThat(readAll(log, 0)).containsExactly("message");
+        });
+    }
+
+    @Test
+    void theActiveSegmentIsSeenByEveryBrokerAndSealedOnlyByItsOwner() throws Exception {
+        withTwoBrokers("127.0.0.1", (log, offsets) -> {
+            append(log, "first");
+            append(log, "second");
+            log.sealActive(Deadline.inMillis(30_000));
+            PartitionLog.ActiveSegment active = log.segments().active();
+            assertThat(active.endOffset()).isEqualTo(2);
+            assertThat(active.sizeBytes()).isEqualTo(log.status().sizeBytes());
+            assertThat(active.oldestAppendMicros()).isPositive().isLessThan(active.newestAppendMicros());
         });
     }
 

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.log;
 
+import static io.keptlog.storage.TestLogs.appendPersisted;
+import static io.keptlog.storage.TestLogs.readAll;
 import static io.keptlog.storage.TestLogs.soon;
+import static io.keptlog.storage.TestLogs.until;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.Durability;
@@ -54,6 +57,22 @@ class SealActiveTest {
                         .append(TestBatches.batch(1, 10), soon())
                         .baseOffset())
                 .isEqualTo(3);
+    }
+
+    @Test
+    void spaceThatWasPreparedForTheNextSegmentIsGivenBack() throws IOException {
+        PartitionLog busy = fixture.create(new LogOptions(1 << 20, Durability.PERSISTED, 1024, 1 << 20, false));
+        appendPersisted(busy, 1, 900_000);
+        Path next = fixture.directory(busy).resolve("next.tmp");
+        until("the next segment is prepared", () -> next.toFile().length() >= 1 << 20);
+
+        busy.sealActive(soon());
+        busy.deleteSegments(1, Gap.Reason.RETENTION);
+
+        assertThat(Files.size(fixture.segment(busy, 1))).isLessThan(128 << 10);
+        appendPersisted(busy, 1, 900_000);
+        fixture.restart();
+        assertThat(readAll(fixture.find(busy.spec()))).hasSize(1);
     }
 
     @Test
