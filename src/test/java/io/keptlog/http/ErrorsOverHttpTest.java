@@ -34,6 +34,7 @@ class ErrorsOverHttpTest {
             ErrorCode.TOO_MANY_LIVE_READERS, LiveReadingTest.class,
             ErrorCode.DEFERRED_POLL_CAPACITY_EXCEEDED, LiveReadingTest.class,
             ErrorCode.SERVER_BUSY, AdmissionTest.class,
+            ErrorCode.TOO_MANY_CONSUMER_OFFSETS, AdmissionTest.class,
             ErrorCode.TOO_MANY_LOGIN_ATTEMPTS, LoginControllerTest.class,
             ErrorCode.INTERNAL_ERROR, RefusalsTest.class);
 
