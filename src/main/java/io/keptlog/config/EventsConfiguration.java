@@ -4,9 +4,13 @@ package io.keptlog.config;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.http.codec.EventCodec;
 import io.keptlog.http.codec.EventWriter;
+import io.keptlog.metrics.IdempotencyMeters;
 import io.keptlog.service.EventReadService;
 import io.keptlog.service.EventSendService;
 import io.keptlog.service.FormatGate;
+import io.keptlog.storage.producer.KeyMemory;
+import io.micrometer.core.instrument.MeterRegistry;
+import java.time.InstantSource;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
@@ -18,5 +22,16 @@ class EventsConfiguration {
     @Bean
     EventCodec eventCodec(KeptlogProperties properties, BufferPool pool) {
         return new EventCodec((int) properties.maxRequestBody().toBytes(), pool);
+    }
+
+    @Bean
+    IdempotencyMeters idempotencyMeters(MeterRegistry registry, InstantSource clock) {
+        KeyMemory memory = KeyMemory.OF_HEAP;
+        return new IdempotencyMeters(
+                registry,
+                memory::keys,
+                memory::bytes,
+                memory::droppedKeys,
+                () -> memory.shortestReachMillis(clock.millis()));
     }
 }

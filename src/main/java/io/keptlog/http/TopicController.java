@@ -19,6 +19,7 @@ import io.keptlog.http.extras.SentByIggy;
 import io.keptlog.http.extras.Warnings;
 import io.keptlog.service.CatalogService;
 import io.keptlog.service.CatalogService.TopicView;
+import io.keptlog.service.Micros;
 import io.keptlog.service.TopicOption.OptionValue;
 import io.keptlog.service.TopicOption.TopicSettings;
 import io.swagger.v3.oas.annotations.Operation;
@@ -28,6 +29,7 @@ import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import jakarta.validation.Valid;
 import jakarta.validation.constraints.NotNull;
+import java.time.InstantSource;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -58,10 +60,12 @@ class TopicController {
 
     private final CatalogService catalog;
     private final ResourceAccess resources;
+    private final InstantSource clock;
 
-    TopicController(CatalogService catalog, ResourceAccess resources) {
+    TopicController(CatalogService catalog, ResourceAccess resources, InstantSource clock) {
         this.catalog = catalog;
         this.resources = resources;
+        this.clock = clock;
     }
 
     @Operation(
@@ -91,7 +95,7 @@ class TopicController {
         TopicView created = catalog.createTopic(
                 id, request.name(), Objects.requireNonNullElse(request.partitionsCount(), 1L), settings);
         warn(created, settings, http, response);
-        return TopicDetailsReply.of(created);
+        return TopicDetailsReply.of(created, clock);
     }
 
     /** Says where the topic differs from what the request says, or probably means. */
@@ -138,7 +142,7 @@ class TopicController {
     @GetMapping("/{topic_id}")
     TopicDetailsReply getTopic(HttpServletRequest http) {
         Topic at = resources.topic(http, AccessControl::readTopic);
-        return TopicDetailsReply.of(catalog.topic(at.stream(), at.topic()));
+        return TopicDetailsReply.of(catalog.topic(at.stream(), at.topic()), clock);
     }
 
     @Operation(
@@ -213,9 +217,18 @@ class TopicController {
         }
     }
 
-    public record TopicDetailsReply(@JsonUnwrapped TopicReply topic, List<PartitionReply> partitions) {
-        public static TopicDetailsReply of(TopicView view) {
-            return new TopicDetailsReply(TopicReply.of(view), Lists.transform(view.partitions(), PartitionReply::of));
+    public record TopicDetailsReply(
+            @JsonUnwrapped TopicReply topic,
+            @Schema(
+                            description =
+                                    "Microseconds. How far back retries are recognised: idempotency_window, or less if memory was short.")
+                    U64 idempotencyReach,
+            List<PartitionReply> partitions) {
+        public static TopicDetailsReply of(TopicView view, InstantSource clock) {
+            return new TopicDetailsReply(
+                    TopicReply.of(view),
+                    new U64(view.idempotencyReachMicros(Micros.now(clock))),
+                    Lists.transform(view.partitions(), PartitionReply::of));
         }
     }
 

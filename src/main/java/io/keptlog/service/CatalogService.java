@@ -9,6 +9,7 @@ import io.keptlog.domain.PartitionContext;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.IdempotencyWindow;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
@@ -30,6 +31,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -377,6 +379,16 @@ public final class CatalogService {
         public long messages() {
             return partitions.stream().mapToLong(PartitionView::messages).sum();
         }
+
+        /** How far back every partition still knows all idempotency keys: the topic's window, or less if memory was short. */
+        public long idempotencyReachMicros(long nowMicros) {
+            long dropped = partitions.stream()
+                    .mapToLong(PartitionView::keysDroppedMicros)
+                    .max()
+                    .orElse(0);
+            return Math.clamp(
+                    nowMicros - dropped, 0, TimeUnit.SECONDS.toMicros(IdempotencyWindow.seconds(entry.options())));
+        }
     }
 
     /**
@@ -386,6 +398,7 @@ public final class CatalogService {
      * @param segments 0 when the log is not open
      * @param currentOffset offset of the newest visible message, 0 when there is none; deleting segments does not lower it
      * @param messages stored and visible
+     * @param keysDroppedMicros see {@link LogStatus}
      */
     public record PartitionView(
             int id,
@@ -394,7 +407,8 @@ public final class CatalogService {
             int segments,
             long currentOffset,
             long sizeBytes,
-            long messages) {}
+            long messages,
+            long keysDroppedMicros) {}
 
     private StreamView view(StreamEntry stream) {
         return new StreamView(stream, OptionValue.of(stream.options()), topicsOf(stream));
@@ -418,7 +432,7 @@ public final class CatalogService {
         PartitionContext context = PartitionContext.of(spec);
         LogStatus status = openLogs.statusNow(spec);
         return status == null
-                ? new PartitionView(partition.id(), partition.createdAtMicros(), context, 0, 0, 0, 0)
+                ? new PartitionView(partition.id(), partition.createdAtMicros(), context, 0, 0, 0, 0, 0)
                 : new PartitionView(
                         partition.id(),
                         partition.createdAtMicros(),
@@ -426,6 +440,7 @@ public final class CatalogService {
                         status.segments(),
                         Math.max(0, status.visibleEnd() - 1),
                         status.sizeBytes(),
-                        Math.max(0, status.visibleEnd() - status.firstOffset()));
+                        Math.max(0, status.visibleEnd() - status.firstOffset()),
+                        status.keysDroppedMicros());
     }
 }

@@ -73,9 +73,7 @@ final class PartitionAppends {
 
     /** Appends a batch with an idempotency key, unless it is stored where it would have gone before partitions were added. */
     void appendOnce(TopicEntry topic, Partitioning partitioning, MessageBatch batch, long nowMicros) {
-        if (batch.idempotencyKey() != null) {
-            throw new KeptlogException(ErrorCode.FEATURE_UNAVAILABLE, "Idempotency keys are not stored yet.");
-        }
+
         if (!(partitioning instanceof Partitioning.MessagesKey routing)
                 || topic.partitions().isEmpty()) {
             add(send(null, partitioning, batch), batch);

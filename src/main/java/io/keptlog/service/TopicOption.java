@@ -6,6 +6,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.Quantities;
+import io.keptlog.domain.catalog.IdempotencyWindow;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions.Compression;
 import java.nio.ByteBuffer;
@@ -20,6 +21,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -112,7 +114,14 @@ public enum TopicOption {
             "The copies that the client needs at least. The reply has their real number, which the stream's"
                     + " write_quorum sets in a cluster.",
             text -> Optional.of("1"),
-            o -> "1");
+            o -> "1"),
+    IDEMPOTENCY_WINDOW(
+            OptionKind.UINT64,
+            true,
+            "a duration from 1 second to 30 days such as \"24h\", microseconds, or 0 for the server's default",
+            "How long a request that sends events is recognised by its Idempotency-Key.",
+            text -> Quantities.micros(text).flatMap(TopicOption::idempotencyWindow),
+            o -> Long.toString(TimeUnit.SECONDS.toMicros(IdempotencyWindow.seconds(o))));
 
     private static final int OPTION_KEY_MAX_BYTES = 255;
     /** All keys and values of one request. */
@@ -224,6 +233,8 @@ public enum TopicOption {
             explicit.remove(PARTITION_RESIZE_POLICY.key);
             explicit.add(TopicOptions.FIXED_PARTITIONS);
         }
+        IdempotencyWindow.store(
+                explicit, TimeUnit.MICROSECONDS.toSeconds(Long.parseLong(value(values, IDEMPOTENCY_WINDOW))));
         return build(values, explicit);
     }
 
@@ -396,6 +407,14 @@ public enum TopicOption {
             case "never", "unlimited", "none", "default", "server_default" -> Optional.of(Long.toUnsignedString(-1));
             default -> value.map(n -> Long.toUnsignedString(n == 0 ? -1 : n));
         };
+    }
+
+    /** In whole seconds, rounded up. */
+    private static Optional<String> idempotencyWindow(long micros) {
+        long second = TimeUnit.SECONDS.toMicros(1);
+        long wanted = micros == 0 ? IdempotencyWindow.DEFAULT_SECONDS * second : micros;
+        return within(wanted, second, IdempotencyWindow.MAX_SECONDS * second)
+                .map(valid -> Long.toString(Math.ceilDiv(wanted, second) * second));
     }
 
     private static Optional<String> segmentSize(long bytes) {

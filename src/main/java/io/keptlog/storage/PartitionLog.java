@@ -20,7 +20,7 @@ public interface PartitionLog {
      * Appends a batch. Wait on the result until the batch is as durable as you need.
      *
      * @throws io.keptlog.domain.KeptlogException PARTITION_FENCED, NO_SPACE, SERVER_BUSY, TRANSIENT_NOT_ACCEPTED (the deadline passed before the
-     *     write), PARTITION_NOT_FOUND (the log was deleted), SEQUENCE_GAP, PRODUCER_FENCED, OFFSET_MISMATCH,
+     *     write), PARTITION_NOT_FOUND (the log was deleted), SEQUENCE_GAP, PRODUCER_FENCED, OFFSET_MISMATCH, IDEMPOTENCY_KEY_REUSED,
      *     SHUTTING_DOWN: nothing was stored.
      *     SYNC_FAILED: a write failed and could not be undone; the batch may be stored
      */
@@ -113,7 +113,7 @@ public interface PartitionLog {
      * (one node) or confirmed by the ack quorum (cluster).
      *
      * @param endOffset exclusive
-     * @param duplicate an idempotent producer had sent the batch before; the offsets are those of the stored messages
+     * @param duplicate the batch was sent before, by its producer or with its idempotency key; the offsets are those of the stored messages
      * @param syncTarget of the log that holds the batch
      */
     record Appended(long baseOffset, long endOffset, long epoch, boolean duplicate, SyncTarget syncTarget) {
@@ -137,6 +137,7 @@ public interface PartitionLog {
      * @param persistedEnd everything before it is on stable storage
      * @param segments at least 1
      * @param sizeBytes size of all frames, without preallocated space
+     * @param keysDroppedMicros append time of the newest idempotency key that was forgotten early for lack of memory; 0 if none was
      */
     record LogStatus(
             long firstOffset,
@@ -147,7 +148,35 @@ public interface PartitionLog {
             int segments,
             long sizeBytes,
             AtRisk atRisk,
-            State state) {
+            State state,
+            long keysDroppedMicros) {
+        public LogStatus(
+                long firstOffset,
+                long endOffset,
+                long visibleEnd,
+                long persistedEnd,
+                long epoch,
+                int segments,
+                long sizeBytes,
+                AtRisk atRisk,
+                State state) {
+            this(firstOffset, endOffset, visibleEnd, persistedEnd, epoch, segments, sizeBytes, atRisk, state, 0);
+        }
+
+        public LogStatus withKeysDropped(long micros) {
+            return new LogStatus(
+                    firstOffset,
+                    endOffset,
+                    visibleEnd,
+                    persistedEnd,
+                    epoch,
+                    segments,
+                    sizeBytes,
+                    atRisk,
+                    state,
+                    micros);
+        }
+
         /** Whether the log can be read and written. */
         public enum State {
             /** Can be read and written. */

@@ -28,7 +28,8 @@ class TopicControllerTest {
         "size_of_messages_required_to_save",
         "preallocate_segments",
         "partition_resize_policy",
-        "replication_factor"
+        "replication_factor",
+        "idempotency_window"
     };
 
     @Autowired
@@ -62,6 +63,7 @@ class TopicControllerTest {
                         "messages_count",
                         "partitions_count",
                         "options",
+                        "idempotency_reach",
                         "partitions")
                 .has("/message_expiry", new BigInteger(NEVER))
                 .has("/max_topic_size", new BigInteger(NEVER))

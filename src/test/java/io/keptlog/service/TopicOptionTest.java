@@ -74,7 +74,8 @@ class TopicOptionTest {
                         "1048576",
                         "false",
                         "mutable",
-                        "1");
+                        "1",
+                        "3600000000");
     }
 
     @ParameterizedTest

@@ -5,26 +5,33 @@ import static io.keptlog.storage.TestLogs.readAll;
 import static io.keptlog.storage.TestLogs.refused;
 import static io.keptlog.storage.TestLogs.small;
 import static io.keptlog.storage.TestLogs.soon;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.service.Refusal;
 import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.TestBatches.Read;
 import java.math.BigInteger;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** What a partition log that knows idempotent producers does, beside what every partition log does. */
@@ -52,6 +59,59 @@ public abstract class IdempotentAppendContract extends PartitionLogContract {
             all.add(new Read(all.size(), TestBatches.text(record)));
         }
         return all;
+    }
+
+    /** Two messages with this idempotency key and body. */
+    public static MessageBatch once(String key, String body) {
+        return TestBatches.batch(2, 10)
+                .once(IdempotencyKey.of(key.getBytes(UTF_8), body.getBytes(UTF_8), body.length(), 3_600));
+    }
+
+    @Test
+    void anIdempotencyKeyStoresItsBodyOnceAndRefusesAnother() {
+        PartitionLog log = create(REPLICATED);
+        Refusal.expect(
+                ErrorCode.OFFSET_MISMATCH,
+                () -> log.append(once("a", "not stored").at(7), soon()));
+        Appended first = log.append(once("a", "body"), soon());
+        assertThat(log.append(once("b", "body"), soon()).duplicate()).isFalse();
+        log.sealActive(soon());
+        assertThat(log.deleteSegments(4, Gap.Reason.RETENTION)).hasSize(1);
+
+        Appended again = log.append(once("a", "body"), soon());
+        assertThat(again).isEqualTo(new Appended(0, 2, first.epoch(), true, again.syncTarget()));
+        Refusal.expect(ErrorCode.IDEMPOTENCY_KEY_REUSED, () -> log.append(once("a", "other"), soon()));
+        assertThat(log.status().endOffset()).isEqualTo(4);
+    }
+
+    @Test
+    void ofRequestsWithOneKeyAtTheSameMomentOneIsStored() throws Exception {
+        PartitionLog log = create(REPLICATED);
+        List<Callable<Appended>> requests = IntStream.range(0, 64)
+                .<Callable<Appended>>mapToObj(i -> () -> log.append(once("key " + i / 8, "body"), soon()))
+                .toList();
+        Set<Long> offsets = new HashSet<>();
+        try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            for (Future<Appended> answer : threads.invokeAll(requests)) {
+                offsets.add(answer.get().baseOffset());
+            }
+        }
+        assertThat(offsets).hasSize(8);
+        assertThat(log.status().endOffset()).isEqualTo(16);
+    }
+
+    @Test
+    void aLookStoresNothingAndKeepsAnOvertakenTwinOut() {
+        PartitionLog log = create(REPLICATED);
+        log.append(once("here", "body"), soon());
+        assertThat(log.append(once("here", "body").at(IdempotencyKey.ONLY_LOOK), soon())
+                        .duplicate())
+                .isTrue();
+        Refusal.expect(
+                ErrorCode.OFFSET_MISMATCH,
+                () -> log.append(once("moved", "body").at(IdempotencyKey.ONLY_LOOK), soon()));
+        Refusal.expect(ErrorCode.TRANSIENT_NOT_ACCEPTED, () -> log.append(once("moved", "body"), soon()));
+        assertThat(log.status().endOffset()).isEqualTo(2);
     }
 
     @Test

@@ -8,6 +8,7 @@ import io.keptlog.cluster.support.SharedBytes;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.SyncTarget;
@@ -21,7 +22,9 @@ import java.lang.foreign.MemorySegment;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
+import java.util.HashSet;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -70,7 +73,10 @@ final class LedgerAppender implements AddEntryCallback {
     private FrameChain submitted;
     private FrameChain confirmed;
     private final ProducerStates confirmedProducers;
+    /** It has no idempotency keys: those are too many for two copies, so a batch waits while its key is in flight. */
     private ProducerStates submittedProducers;
+
+    private final Set<Long> keysInFlight = new HashSet<>();
     private int inFlight;
     private int failures;
 
@@ -124,6 +130,11 @@ final class LedgerAppender implements AddEntryCallback {
         this.confirmedEnd = tail.endOffset();
         this.confirmedProducers = producers;
         this.submittedProducers = new ProducerStates(producers.list());
+        producers.keys().open();
+    }
+
+    long keysDroppedMicros() {
+        return confirmedProducers.keys().droppedMicros();
     }
 
     /** Whether entries on their way to bookies have taken too much memory since the last call. */
@@ -173,7 +184,7 @@ final class LedgerAppender implements AddEntryCallback {
 
     /** The state of the producers at the confirmed end. */
     ProducerSnapshots.Snapshot producers() {
-        return locked(() -> new ProducerSnapshots.Snapshot(confirmed.endOffset(), confirmedProducers.list()));
+        return locked(() -> new ProducerSnapshots.Snapshot(confirmed.endOffset(), confirmedProducers.snapshot()));
     }
 
     /**
@@ -248,7 +259,8 @@ final class LedgerAppender implements AddEntryCallback {
                 batch.count(),
                 batch.bodyCrc(),
                 batch.producer(),
-                batch.expectedOffset());
+                batch.expectedOffset(),
+                batch.idempotencyKey());
     }
 
     private Submission submit(MessageBatch batch, Deadline deadline) {
@@ -267,9 +279,17 @@ final class LedgerAppender implements AddEntryCallback {
                 }
                 // Batches are stored in the order in which they came.
                 sendShared();
+                IdempotencyKey key = batch.idempotencyKey();
+                if (key != null && keysInFlight.contains(key.high())) {
+                    if (!deadline.await(changed, () -> !keysInFlight.contains(key.high()))) {
+                        throw unknown("it repeats a batch whose outcome is not known yet");
+                    }
+                    continue;
+                }
                 long time = appendTimeMicros();
-                if (batch.producer() != null) {
-                    ProducerVerdict verdict = submittedProducers.decide(batch.producer(), batch.count(), time);
+                if (batch.isRepeatable()) {
+                    ProducerVerdict verdict =
+                            (key == null ? submittedProducers : confirmedProducers).decide(batch, time);
                     if (!verdict.isNew()) {
                         requireConfirmed(verdict, deadline);
                         return new Submission(null, 0, verdict);
@@ -334,12 +354,17 @@ final class LedgerAppender implements AddEntryCallback {
                 submitted.lastHeaderCrc(),
                 confirmed.endOffset(),
                 batch.producer(),
-                false);
+                false,
+                batch.idempotencyKey());
         int crc = header.write(bytes, 0, header.baseOffset());
         var append = new PendingAppend(bytes, header, submitted.after(header, crc), generation, answer);
         submitted = append.after;
         inFlight++;
-        submittedProducers.applied(header);
+        if (header.idempotencyKey() == null) {
+            submittedProducers.applied(header);
+        } else {
+            keysInFlight.add(header.idempotencyKey().high());
+        }
         ByteBuf buffer = budget.counted(batch.bytes(), reservedBytes);
         try {
             ledger.asyncAddEntry(buffer, batch.count(), this, append);
@@ -434,7 +459,7 @@ final class LedgerAppender implements AddEntryCallback {
                 fence();
                 append.answer.completeExceptionally(unknown("an answer came out of order"));
             }
-            answered();
+            answered(append);
         } finally {
             lock.unlock();
         }
@@ -454,13 +479,16 @@ final class LedgerAppender implements AddEntryCallback {
             fenceIfUnusable();
             append.answer.completeExceptionally(
                     append.sent ? unknown(ClusterErrors.inPlainWords(cause)) : notStored(cause));
-            answered();
+            answered(append);
         } finally {
             lock.unlock();
         }
     }
 
-    private void answered() {
+    private void answered(PendingAppend append) {
+        if (append.header.idempotencyKey() != null) {
+            keysInFlight.remove(append.header.idempotencyKey().high());
+        }
         inFlight--;
         sendShared();
         if (state == State.DRAINING && inFlight == 0) {
@@ -546,6 +574,7 @@ final class LedgerAppender implements AddEntryCallback {
         try {
             sendShared();
             state = State.CLOSED;
+            confirmedProducers.keys().close();
             changed.signalAll();
             watch.end(ClusterErrors::notPrimary);
         } finally {

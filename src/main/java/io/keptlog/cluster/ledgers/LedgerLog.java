@@ -94,7 +94,7 @@ public final class LedgerLog extends OwnedLog {
         if (spec().options().durability() == Durability.PERSISTED) {
             bookieMonitor.requireSynced(roller.ensemble());
         }
-        if (batch.producer() != null) {
+        if (batch.isRepeatable()) {
             producers.requireSnapshot(appender);
         }
         return appender.append(batch, deadline, place -> place == null ? this : new ConfirmedAppend(place), frame -> {
@@ -168,13 +168,14 @@ public final class LedgerLog extends OwnedLog {
     @Override
     public LogStatus status() {
         return status(
-                ledger.getTotalSize(),
-                switch (appender.state()) {
-                    case OPEN, DRAINING -> LogStatus.State.OPEN;
-                    case STALLED -> LogStatus.State.READ_ONLY;
-                    case FENCED -> LogStatus.State.FENCED;
-                    case CLOSED -> LogStatus.State.CLOSED;
-                });
+                        ledger.getTotalSize(),
+                        switch (appender.state()) {
+                            case OPEN, DRAINING -> LogStatus.State.OPEN;
+                            case STALLED -> LogStatus.State.READ_ONLY;
+                            case FENCED -> LogStatus.State.FENCED;
+                            case CLOSED -> LogStatus.State.CLOSED;
+                        })
+                .withKeysDropped(appender.keysDroppedMicros());
     }
 
     /** All ledgers of this partition, and the bookies that store them. */

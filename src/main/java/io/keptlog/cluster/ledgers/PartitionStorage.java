@@ -29,7 +29,6 @@ import io.keptlog.storage.producer.ProducerStates;
 import java.nio.charset.StandardCharsets;
 import java.time.InstantSource;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -374,7 +373,7 @@ public final class PartitionStorage {
                 deadline,
                 frame -> snapshots.replay(frame, states));
         if (forgotten) {
-            snapshots.restored(new ProducerSnapshots.Snapshot(endOffset, states.list()));
+            snapshots.restored(new ProducerSnapshots.Snapshot(endOffset, states.snapshot()));
         }
         return states;
     }
@@ -524,8 +523,9 @@ public final class PartitionStorage {
         String name = name(spec);
         var deadline = Deadline.inMillis(Limits.LEDGER_OPEN_MAX_MILLIS);
         client.managedLedgers().delete(name, deadline);
-        Stream.of(OffsetLedger.remove(metadata, name), ProducerSnapshots.remove(metadata, name))
-                .filter(Objects::nonNull)
+        Stream.concat(
+                        Stream.ofNullable(OffsetLedger.remove(metadata, name)),
+                        ProducerSnapshots.remove(metadata, name).stream())
                 .forEach(id ->
                         ClusterErrors.await(client.deleteLedger(id), deadline, "Ledger " + id + " cannot be deleted"));
         discard(spec);

@@ -2,35 +2,31 @@
 package io.keptlog.cluster.ledgers;
 
 import io.keptlog.cluster.metadata.ClusterMetadata;
-import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.domain.Deadline;
-import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.QuorumPolicy;
-import io.keptlog.storage.producer.ProducerCodec;
-import io.keptlog.storage.producer.ProducerState;
+import io.keptlog.storage.producer.ProducerSnapshot;
 import io.keptlog.storage.producer.ProducerStates;
 import java.nio.charset.StandardCharsets;
+import java.util.HashSet;
 import java.util.List;
-import java.util.concurrent.ExecutionException;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
-import org.apache.bookkeeper.client.api.LedgerEntries;
-import org.apache.bookkeeper.client.api.ReadHandle;
-import org.apache.bookkeeper.client.api.WriteHandle;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Snapshots of one partition's idempotent producers, so that the next owner reads only the frames after the newest one. A snapshot is a closed ledger with one
- * entry ({@link ProducerCodec}). A value in the metadata store has the form {@code end offset,ledger} and names the newest; the ledger is −1 if there
- * are no producers.
+ * entry ({@link ProducerSnapshot}). A value in the metadata store has the form {@code end offset,ledger} and names the newest; the ledger is −1 if there
+ * are no producers. The ledgers with its blocks of idempotency keys follow, each after a comma.
  *
  * <p>The first snapshot is stored before the first frame of a producer: without a snapshot, there is no such frame. A newer snapshot replaces an older one by
  * compare-and-set. A crash in between leaves the older one, and a small ledger that nothing refers to. Thread-safe.
@@ -42,7 +38,7 @@ final class ProducerSnapshots {
     static final int PRODUCER_SNAPSHOT_EVERY_LEDGERS = 16;
 
     private static final Logger LOG = LoggerFactory.getLogger(ProducerSnapshots.class);
-    private static final int WAIT_MILLIS = 10_000;
+
     /** A ZooKeeper server that was cut off answers from memory for up to 10 s, and may not know a new ledger yet. */
     private static final int LAG_MAX_MILLIS = 12_000;
 
@@ -51,7 +47,7 @@ final class ProducerSnapshots {
 
     private final LedgerClient client;
     private final ClusterMetadata metadata;
-    private final Supplier<QuorumPolicy> policy;
+    private final SnapshotLedgers ledgers;
     private final String path;
 
     /** The end offset of the newest snapshot that this owner knows; −1 if there is none. */
@@ -65,8 +61,8 @@ final class ProducerSnapshots {
     ProducerSnapshots(LedgerClient client, ClusterMetadata metadata, Supplier<QuorumPolicy> policy, String partition) {
         this.client = client;
         this.metadata = metadata;
-        this.policy = policy;
         this.path = path(partition);
+        this.ledgers = new SnapshotLedgers(client, policy, path);
     }
 
     private static String path(String partition) {
@@ -75,18 +71,32 @@ final class ProducerSnapshots {
 
     /**
      * @param endOffset all frames before this offset are taken into account
-     * @param producers ordered by their last append, oldest first
      */
-    record Snapshot(long endOffset, List<ProducerState> producers) {}
+    record Snapshot(long endOffset, ProducerSnapshot producers) {}
 
-    private record Pointer(long endOffset, long ledgerId, long version) {
+    private record Pointer(long endOffset, long ledgerId, List<Long> blocks, long version) {
+        /** All ledgers that the snapshot needs. */
+        List<Long> ledgers() {
+            return ledgerId == NO_LEDGER
+                    ? blocks
+                    : Stream.concat(Stream.of(ledgerId), blocks.stream()).toList();
+        }
+
+        byte[] encode() {
+            return Stream.concat(Stream.of(endOffset, ledgerId), blocks.stream())
+                    .map(String::valueOf)
+                    .collect(Collectors.joining(","))
+                    .getBytes(StandardCharsets.UTF_8);
+        }
+
         static @Nullable Pointer read(ClusterMetadata metadata, String path) {
             ClusterMetadata.Value value = metadata.get(path);
             if (value == null) {
                 return null;
             }
-            String[] parts = value.text().split(",", -1);
-            return new Pointer(Long.parseLong(parts[0]), Long.parseLong(parts[1]), value.version());
+            List<Long> parts =
+                    Stream.of(value.text().split(",", -1)).map(Long::valueOf).toList();
+            return new Pointer(parts.get(0), parts.get(1), parts.subList(2, parts.size()), value.version());
         }
     }
 
@@ -99,7 +109,8 @@ final class ProducerSnapshots {
             if (pointer == null) {
                 return null;
             }
-            List<ProducerState> producers = pointer.ledgerId() == NO_LEDGER ? List.of() : read(pointer.ledgerId());
+            ProducerSnapshot producers =
+                    pointer.ledgerId() == NO_LEDGER ? ProducerSnapshot.EMPTY : ledgers.read(pointer.ledgerId());
             if (producers != null) {
                 snapshotEnd = pointer.endOffset();
                 return new Snapshot(pointer.endOffset(), producers);
@@ -117,33 +128,10 @@ final class ProducerSnapshots {
         byte[] nothing = ("0," + NO_LEDGER).getBytes(StandardCharsets.UTF_8);
         if (metadata.replace(path, nothing, missing.version()).isPresent()) {
             LOG.warn(
-                    "The snapshot of the producers at {} is missing, because ledger {} does not exist. Their state is taken from the partition's messages"
+                    "The snapshot of the producers at {} is missing, because ledger {} or one of its blocks of keys does not exist. Their state is taken from the partition's messages"
                             + " instead.",
                     path,
                     missing.ledgerId());
-        }
-    }
-
-    /** Null if the ledger does not exist, or none of its bookies has it. */
-    private @Nullable List<ProducerState> read(long ledgerId) {
-        var deadline = Deadline.inMillis(WAIT_MILLIS);
-        try {
-            ReadHandle handle = deadline.get(client.openLedger(ledgerId, false));
-            try (LedgerEntries entries = deadline.get(handle.readAsync(0, 0))) {
-                ProducerStates states = ProducerCodec.decode(entries.getEntry(0).getEntryBytes());
-                if (states == null) {
-                    throw new KeptlogException(
-                            ErrorCode.PARTITION_DAMAGED, "Ledger " + ledgerId + " is not a snapshot of producers.");
-                }
-                return states.list();
-            } finally {
-                var ignored = handle.closeAsync();
-            }
-        } catch (ExecutionException | TimeoutException e) {
-            if (LedgerClient.isMissing(e.getCause()) || LedgerClient.isAbsentFromBookies(e.getCause())) {
-                return null;
-            }
-            throw ClusterErrors.unavailable("The state of the idempotent producers cannot be read", e);
         }
     }
 
@@ -156,7 +144,7 @@ final class ProducerSnapshots {
         if (snapshotEnd < 0) {
             synchronized (this) {
                 if (snapshotEnd < 0) {
-                    store(new Snapshot(appender.confirmedEnd(), List.of()));
+                    store(new Snapshot(appender.confirmedEnd(), ProducerSnapshot.EMPTY));
                 }
             }
         }
@@ -180,7 +168,7 @@ final class ProducerSnapshots {
         if (ledgersSinceSnapshot.get() >= PRODUCER_SNAPSHOT_EVERY_LEDGERS) {
             // Also after a failure: the next frame must not wait for another attempt.
             ledgersSinceSnapshot.set(0);
-            storeIfPossible(() -> store(new Snapshot(frame.endOffset(), states.list())));
+            storeIfPossible(() -> store(new Snapshot(frame.endOffset(), states.snapshot())));
         }
     }
 
@@ -239,18 +227,21 @@ final class ProducerSnapshots {
     }
 
     private void store(Snapshot snapshot) {
-        long ledgerId = snapshot.producers().isEmpty() ? NO_LEDGER : createLedger(snapshot.producers());
-        byte[] value = (snapshot.endOffset() + "," + ledgerId).getBytes(StandardCharsets.UTF_8);
+        long ledgerId = snapshot.producers().isEmpty() ? NO_LEDGER : ledgers.write(snapshot.producers());
+        var next =
+                new Pointer(snapshot.endOffset(), ledgerId, snapshot.producers().blockIds(), -1);
         while (true) {
             Pointer before = Pointer.read(metadata, path);
             if (before != null && before.endOffset() >= snapshot.endOffset()) {
                 // Another broker has opened the partition meanwhile and stored a newer one.
-                delete(ledgerId);
+                snapshot.producers().blocksDeleted(deleteLedgersOf(next, before));
                 break;
             }
-            if (metadata.replaceByUnique(path, value, before == null ? -1 : before.version())
+            if (metadata.replaceByUnique(path, next.encode(), before == null ? -1 : before.version())
                     .isPresent()) {
-                delete(before == null ? NO_LEDGER : before.ledgerId());
+                if (before != null) {
+                    deleteLedgersOf(before, next);
+                }
                 break;
             }
         }
@@ -258,31 +249,23 @@ final class ProducerSnapshots {
         ledgersSinceSnapshot.set(0);
     }
 
-    private long createLedger(List<ProducerState> producers) {
-        var deadline = Deadline.inMillis(WAIT_MILLIS);
-        try {
-            WriteHandle ledger = deadline.get(client.createLedger(policy.get(), path.getBytes(StandardCharsets.UTF_8)));
-            deadline.get(ledger.appendAsync(ProducerCodec.encode(producers)));
-            deadline.get(ledger.closeAsync());
-            return ledger.getId();
-        } catch (ExecutionException | TimeoutException e) {
-            throw ClusterErrors.unavailable("The state of the idempotent producers cannot be stored", e);
-        }
-    }
-
-    private void delete(long ledgerId) {
-        if (ledgerId != NO_LEDGER) {
+    /** Deletes the ledgers that the valid snapshot does not share with the other one, and returns them. */
+    private Set<Long> deleteLedgersOf(Pointer outdated, Pointer valid) {
+        Set<Long> unused = new HashSet<>(outdated.ledgers());
+        valid.ledgers().forEach(unused::remove);
+        for (long ledgerId : unused) {
             var ignored = client.deleteLedger(ledgerId);
         }
+        return unused;
     }
 
-    /** Forgets the snapshot of a deleted partition. Returns the ledger to delete, or null. */
-    static @Nullable Long remove(ClusterMetadata metadata, String partition) {
+    /** Forgets the snapshot of a deleted partition. Returns the ledgers to delete. */
+    static List<Long> remove(ClusterMetadata metadata, String partition) {
         Pointer pointer = Pointer.read(metadata, path(partition));
         if (pointer == null) {
-            return null;
+            return List.of();
         }
         metadata.delete(path(partition));
-        return pointer.ledgerId() == NO_LEDGER ? null : (Long) pointer.ledgerId();
+        return pointer.ledgers();
     }
 }

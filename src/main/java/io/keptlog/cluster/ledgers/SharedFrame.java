@@ -19,9 +19,9 @@ final class SharedFrame {
     int count;
     int reservedBytes;
 
-    /** A frame's header has room for one producer, and an expected offset must be decided at once. */
+    /** A frame's header has room for one producer or idempotency key, and an expected offset must be decided at once. */
     static boolean accepts(MessageBatch batch) {
-        return batch.producer() == null
+        return !batch.isRepeatable()
                 && batch.expectedOffset() == MessageBatch.ANY_OFFSET
                 && batch.bodyLength() <= BATCH_MAX_BYTES;
     }

@@ -227,6 +227,9 @@ public final class PeerClient implements AutoCloseable {
         MethodDescriptor<AppendRequest, AppendReply> method = batch.expectedOffset() == MessageBatch.ANY_OFFSET
                 ? PeerGrpc.getAppendMethod()
                 : PeerGrpc.getAppendAtMethod();
+        if (batch.idempotencyKey() != null) {
+            method = PeerGrpc.getAppendOnceMethod();
+        }
         AppendReply reply = write(address, method, PeerCodec.append(spec, batch), deadline);
         return new Stored(
                 reply.getBaseOffset(),

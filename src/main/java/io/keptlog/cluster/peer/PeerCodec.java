@@ -9,6 +9,7 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.keptlog.cluster.peer.proto.AppendRequest;
 import io.keptlog.cluster.peer.proto.Consumer;
+import io.keptlog.cluster.peer.proto.Once;
 import io.keptlog.cluster.peer.proto.Partition;
 import io.keptlog.cluster.peer.proto.Producer;
 import io.keptlog.cluster.peer.proto.Refusal;
@@ -22,6 +23,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import io.keptlog.domain.message.Slice;
@@ -82,6 +84,14 @@ final class PeerCodec {
                     .setEpoch(stamp.epoch())
                     .setSequence(stamp.sequence()));
         }
+        IdempotencyKey key = batch.idempotencyKey();
+        if (key != null) {
+            request.getOnceBuilder()
+                    .setHigh(key.high())
+                    .setLow(key.low())
+                    .setBodyHash(key.bodyHash())
+                    .setWindowSeconds(key.windowSeconds());
+        }
         if (batch.expectedOffset() != MessageBatch.ANY_OFFSET) {
             request.setExpectedOffset(batch.expectedOffset());
         }
@@ -100,6 +110,7 @@ final class PeerCodec {
                     1);
         }
         Producer producer = request.getProducer();
+        Once once = request.getOnce();
         return new MessageBatch(
                 records,
                 0,
@@ -109,7 +120,10 @@ final class PeerCodec {
                 request.hasProducer()
                         ? new ProducerStamp(producer.getId(), producer.getEpoch(), producer.getSequence())
                         : null,
-                request.hasExpectedOffset() ? request.getExpectedOffset() : MessageBatch.ANY_OFFSET);
+                request.hasExpectedOffset() ? request.getExpectedOffset() : MessageBatch.ANY_OFFSET,
+                request.hasOnce()
+                        ? new IdempotencyKey(once.getHigh(), once.getLow(), once.getBodyHash(), once.getWindowSeconds())
+                        : null);
     }
 
     /** The reply uses the slice's memory, so close the slice only after it has been sent. */
@@ -194,6 +208,7 @@ final class PeerCodec {
                 .setSegments(status.segments())
                 .setSizeBytes(status.sizeBytes())
                 .setState(status.state().name())
+                .setKeysDroppedMicros(status.keysDroppedMicros())
                 .build();
     }
 
@@ -207,7 +222,8 @@ final class PeerCodec {
                 reply.getSegments(),
                 reply.getSizeBytes(),
                 AtRisk.NOTHING,
-                LogStatus.State.valueOf(reply.getState()));
+                LogStatus.State.valueOf(reply.getState()),
+                reply.getKeysDroppedMicros());
     }
 
     static Segments segments(List<SealedSegment> segments) {

@@ -128,6 +128,11 @@ public final class PeerService extends PeerGrpc.PeerImplBase {
     }
 
     @Override
+    public void appendOnce(AppendRequest request, StreamObserver<AppendReply> reply) {
+        append(request, reply);
+    }
+
+    @Override
     public void awaitReplicated(OffsetRequest request, StreamObserver<Evidence> reply) {
         Deadline deadline = deadline();
         answer(

@@ -83,6 +83,11 @@ public record MessageBatch(
         return new MessageBatch(bytes, bodyOffset, bodyLength, count, bodyCrc, producer, offset, idempotencyKey);
     }
 
+    /** Whether the log must check that it does not have these messages already. */
+    public boolean isRepeatable() {
+        return producer != null || idempotencyKey != null;
+    }
+
     public boolean mayBeStoredAt(long offset) {
         return expectedOffset == ANY_OFFSET || expectedOffset == ONLY_WHOLE || expectedOffset == offset;
     }

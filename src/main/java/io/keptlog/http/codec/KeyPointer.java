@@ -22,6 +22,10 @@ public final class KeyPointer {
     /** @param index −1 if the name is not an index */
     private record Step(byte[] name, int index) {}
 
+    private record Found(byte @Nullable [] key, boolean isContainer) {
+        static final Found NOTHING = new Found(null, false);
+    }
+
     /** @throws KeptlogException BAD_REQUEST */
     public KeyPointer(String text) {
         if (!text.startsWith("/") || WRONG_ESCAPE.matcher(text).find()) {
@@ -42,15 +46,22 @@ public final class KeyPointer {
      * @throws KeptlogException INVALID_FORMAT; BAD_REQUEST: the pointer leads to an object or an array
      */
     byte @Nullable [] find(JsonScanner json) {
-        return find(json, 0);
+        Found found = find(json, 0);
+        if (found.isContainer) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "'key_from' must lead to a string or a number, not to an object or an array.",
+                    PARAMETER);
+        }
+        return found.key;
     }
 
-    private byte @Nullable [] find(JsonScanner json, int depth) {
+    private Found find(JsonScanner json, int depth) {
         if (depth == steps.size()) {
             return key(json);
         }
         Step step = steps.get(depth);
-        byte[] found = null;
+        Found found = Found.NOTHING;
         if (json.peek() == '{') {
             for (boolean more = json.beginObject(); more; more = json.nextMember()) {
                 if (json.textIs(step.name)) {
@@ -74,18 +85,15 @@ public final class KeyPointer {
         return found;
     }
 
-    private static byte @Nullable [] key(JsonScanner json) {
+    private static Found key(JsonScanner json) {
         byte first = json.peek();
         int start = json.position();
         json.skipValue();
         return switch (first) {
-            case '"' -> Arrays.copyOfRange(json.text(), json.textBase(), json.textEnd());
-            case 'n' -> null;
-            case '{', '[' -> throw new KeptlogException(
-                    ErrorCode.BAD_REQUEST,
-                    "'key_from' must lead to a string or a number, not to an object or an array.",
-                    PARAMETER);
-            default -> Arrays.copyOfRange(json.body(), start, json.position());
+            case '"' -> new Found(Arrays.copyOfRange(json.text(), json.textBase(), json.textEnd()), false);
+            case 'n' -> Found.NOTHING;
+            case '{', '[' -> new Found(null, true);
+            default -> new Found(Arrays.copyOfRange(json.body(), start, json.position()), false);
         };
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.frame;
 
+import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import io.keptlog.domain.message.RecordLayout;
 import java.lang.foreign.MemorySegment;
@@ -23,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  * @param stableOffset the partition's persisted end when the frame was written
  * @param producer the idempotent producer that sent the batch, or null
  * @param afterGap whether a repair left out lost messages before this frame, so that its base offset may be higher than the end before it
+ * @param idempotencyKey of the batch, or null; it takes the place of the producer's fields
  */
 public record FrameHeader(
         int bodyLength,
@@ -35,7 +37,8 @@ public record FrameHeader(
         int previous,
         long stableOffset,
         @Nullable ProducerStamp producer,
-        boolean afterGap) {
+        boolean afterGap,
+        @Nullable IdempotencyKey idempotencyKey) {
     public static final int MAGIC = 0;
     public static final int HEADER_CRC = 4;
     public static final int LENGTH = 8;
@@ -54,6 +57,11 @@ public record FrameHeader(
     public static final int ZERO = 84;
     public static final int PRODUCER_SEQUENCE = 88;
 
+    private static final int KEY_HIGH = 72;
+    private static final int KEY_LOW = 80;
+    private static final int KEY_WINDOW = 84;
+    private static final int KEY_BODY_HASH = 88;
+
     /** Bytes of the header; the body follows. */
     public static final int HEADER_BYTES = 96;
 
@@ -68,6 +76,9 @@ public record FrameHeader(
 
     /** Attribute bit: a repair left out lost messages between the previous frame and this one. */
     public static final int AFTER_GAP = 2;
+
+    /** Attribute bit: the fields of an idempotency key are set. */
+    public static final int HAS_IDEMPOTENCY_KEY = 4;
 
     public static final ValueLayout.OfInt U32 = ValueLayout.JAVA_INT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
     public static final ValueLayout.OfLong U64 = ValueLayout.JAVA_LONG_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
@@ -85,6 +96,39 @@ public record FrameHeader(
             throw new IllegalArgumentException(
                     "base offset " + baseOffset + ", stable offset " + stableOffset + ", epoch " + epoch);
         }
+    }
+
+    /** Without an idempotency key. */
+    public FrameHeader(
+            int bodyLength,
+            int bodyCrc,
+            long baseOffset,
+            long appendTimeMicros,
+            int count,
+            long incarnation,
+            long epoch,
+            int previous,
+            long stableOffset,
+            @Nullable ProducerStamp producer,
+            boolean afterGap) {
+        this(
+                bodyLength,
+                bodyCrc,
+                baseOffset,
+                appendTimeMicros,
+                count,
+                incarnation,
+                epoch,
+                previous,
+                stableOffset,
+                producer,
+                afterGap,
+                null);
+    }
+
+    /** Whether the log must remember this frame to recognise a retry. */
+    public boolean isRepeatable() {
+        return producer != null || idempotencyKey != null;
     }
 
     /** Header, body and padding; bytes. */
@@ -111,7 +155,12 @@ public record FrameHeader(
         into.set(U64, at + BASE_OFFSET, baseOffset);
         into.set(U64, at + APPEND_TIME, appendTimeMicros);
         into.set(U32, at + COUNT, count);
-        into.set(U32, at + ATTRIBUTES, (producer == null ? 0 : HAS_PRODUCER) | (afterGap ? AFTER_GAP : 0));
+        into.set(
+                U32,
+                at + ATTRIBUTES,
+                (producer == null ? 0 : HAS_PRODUCER)
+                        | (afterGap ? AFTER_GAP : 0)
+                        | (idempotencyKey == null ? 0 : HAS_IDEMPOTENCY_KEY));
         into.set(U64, at + INCARNATION, incarnation);
         into.set(U64, at + EPOCH, epoch);
         into.set(U32, at + PREVIOUS, previous);
@@ -121,6 +170,12 @@ public record FrameHeader(
         into.set(U32, at + PRODUCER_EPOCH, producer == null ? 0 : producer.epoch());
         into.set(U32, at + ZERO, 0);
         into.set(U64, at + PRODUCER_SEQUENCE, producer == null ? 0 : producer.sequence());
+        if (idempotencyKey != null) {
+            into.set(U64, at + KEY_HIGH, idempotencyKey.high());
+            into.set(U32, at + KEY_LOW, idempotencyKey.low());
+            into.set(U32, at + KEY_WINDOW, idempotencyKey.windowSeconds());
+            into.set(U64, at + KEY_BODY_HASH, idempotencyKey.bodyHash());
+        }
         int crc = headerCrc(into, at, position, incarnation);
         into.set(U32, at + HEADER_CRC, crc);
         return crc;
@@ -166,7 +221,8 @@ public record FrameHeader(
                 from.get(U32, at + PREVIOUS),
                 stableOffset,
                 producer(from, at),
-                (from.get(U32, at + ATTRIBUTES) & AFTER_GAP) != 0);
+                (from.get(U32, at + ATTRIBUTES) & AFTER_GAP) != 0,
+                idempotencyKey(from, at));
     }
 
     /** This header changed so that the frame follows another one. */
@@ -182,7 +238,8 @@ public record FrameHeader(
                 before.lastHeaderCrc(),
                 stableOffset,
                 producer,
-                baseOffset > before.endOffset());
+                baseOffset > before.endOffset(),
+                idempotencyKey);
     }
 
     /**
@@ -213,6 +270,17 @@ public record FrameHeader(
     /** The stored checksum of a header, which the next frame contains as {@code previous}. */
     public static int storedCrc(MemorySegment from, long at) {
         return from.get(U32, at + HEADER_CRC);
+    }
+
+    private static @Nullable IdempotencyKey idempotencyKey(MemorySegment from, long at) {
+        if ((from.get(U32, at + ATTRIBUTES) & HAS_IDEMPOTENCY_KEY) == 0) {
+            return null;
+        }
+        return new IdempotencyKey(
+                from.get(U64, at + KEY_HIGH),
+                from.get(U32, at + KEY_LOW),
+                from.get(U64, at + KEY_BODY_HASH),
+                from.get(U32, at + KEY_WINDOW));
     }
 
     private static @Nullable ProducerStamp producer(MemorySegment from, long at) {

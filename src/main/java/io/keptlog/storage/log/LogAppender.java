@@ -168,7 +168,8 @@ final class LogAppender implements SyncTarget {
                 chain.lastHeaderCrc(),
                 log.synced().endOffset(),
                 batch.producer(),
-                false);
+                false,
+                batch.idempotencyKey());
         int crc = header.write(frame.bytes(), 0, tail.position());
         try {
             tail.active().append(header, frame.bytes(), tail.position());
@@ -570,8 +571,13 @@ final class LogAppender implements SyncTarget {
         };
     }
 
+    long keysDroppedMicros() {
+        return producers.keys().droppedMicros();
+    }
+
     /** Closes the files once nobody waits for an fsync any more. Call after the state is closed. */
     void close() {
+        producers.keys().close();
         wakeAppends();
         space.request();
         groupCommit.close(() -> {

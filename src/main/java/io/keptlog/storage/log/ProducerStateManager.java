@@ -3,17 +3,17 @@ package io.keptlog.storage.log;
 
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.message.MessageBatch;
-import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import io.keptlog.storage.frame.FrameHeader;
 import io.keptlog.storage.log.format.ProducerSnapshotFile;
 import io.keptlog.storage.log.recovery.RecoveredProducers;
-import io.keptlog.storage.producer.ProducerState;
+import io.keptlog.storage.producer.IdempotencyKeys;
+import io.keptlog.storage.producer.ProducerSnapshot;
 import io.keptlog.storage.producer.ProducerStates;
 import io.keptlog.storage.producer.ProducerVerdict;
 import java.io.IOException;
-import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
@@ -21,7 +21,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the state of one log's idempotent producers, and saves snapshots of it: at a roll, after a number of bytes, and when the log is idle.
+ * Keeps the state of one log's idempotent producers and idempotency keys, and saves snapshots of it: at a roll, after a number of bytes, and when the log is idle.
  * A snapshot is written in the background once everything before it is on stable storage. A log without idempotent producers has no
  * snapshot and pays one test of a field per append.
  * <p>The methods that say so are called under the appender's lock, the others on any thread. A crash leaves the old snapshot or the new one.
@@ -31,7 +31,12 @@ final class ProducerStateManager {
     private static final Logger LOG = LoggerFactory.getLogger(ProducerStateManager.class);
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    private record Snapshot(Tail point, List<ProducerState> producers) {}
+    /** A snapshot repeats up to a block of keys, so a log that gets a few each second must not write one after each. */
+    private static final long IDLE_WITH_KEYS_NANOS = TimeUnit.SECONDS.toNanos(30);
+    /** Bounds the frames that a start must read when they are small. */
+    private static final int SNAPSHOT_EVERY_KEYS = 16_384;
+
+    private record Snapshot(Tail point, ProducerSnapshot producers) {}
 
     private final LogState log;
     private final LogDirectory directory;
@@ -40,6 +45,7 @@ final class ProducerStateManager {
     private final ReentrantLock appendLock;
     private final Runnable snapshotWritten;
     private final AtomicBoolean writing = new AtomicBoolean();
+    private final AtomicInteger keysSinceTaken = new AtomicInteger();
     private volatile boolean seen;
     /** The newest snapshot, until it is written. */
     private final AtomicReference<@Nullable Snapshot> taken = new AtomicReference<>();
@@ -64,6 +70,11 @@ final class ProducerStateManager {
         this.seen = recovered.seen();
         this.writtenEnd = recovered.snapshotEnd();
         this.takenBytes = log.end().bytes();
+        states.keys().open();
+    }
+
+    IdempotencyKeys keys() {
+        return states.keys();
     }
 
     /** Where the snapshot on stable storage ends. Frames beyond it are needed to restore the state; without producers, none are. */
@@ -80,28 +91,32 @@ final class ProducerStateManager {
      * Under the appender's lock.
      *
      * @return what to do with the batch, or null when it is new and to be appended
-     * @throws KeptlogException SEQUENCE_GAP, PRODUCER_FENCED: not stored
+     * @throws KeptlogException SEQUENCE_GAP, PRODUCER_FENCED, IDEMPOTENCY_KEY_REUSED: not stored
      */
     @Nullable
     ProducerVerdict check(MessageBatch batch, Tail tail) {
-        ProducerStamp stamp = batch.producer();
-        if (stamp == null) {
+        if (!batch.isRepeatable()) {
             return null;
         }
         long time = Math.max(tail.chain().lastAppendTimeMicros(), context.nowMicros());
-        ProducerVerdict verdict = states.decide(stamp, batch.count(), time);
+        ProducerVerdict verdict = states.decide(batch, time);
         return verdict.isNew() ? null : verdict;
     }
 
     /** Under the appender's lock, when the frame is written and before the tail shows it. */
     void written(FrameHeader header) {
         states.applied(header);
-        seen |= header.producer() != null;
+        seen |= header.isRepeatable();
+        if (header.idempotencyKey() != null) {
+            keysSinceTaken.incrementAndGet();
+        }
     }
 
     /** Under the appender's lock, when the tail shows the frame. */
     void appended(Tail tail) {
-        if (seen && tail.bytes() - takenBytes >= Limits.PRODUCER_SNAPSHOT_EVERY_BYTES) {
+        if (seen
+                && (tail.bytes() - takenBytes >= Limits.PRODUCER_SNAPSHOT_EVERY_BYTES
+                        || keysSinceTaken.get() >= SNAPSHOT_EVERY_KEYS)) {
             take(tail);
         }
     }
@@ -114,7 +129,8 @@ final class ProducerStateManager {
     }
 
     private void take(Tail tail) {
-        taken.set(new Snapshot(tail, states.list()));
+        taken.set(new Snapshot(tail, states.snapshot()));
+        keysSinceTaken.set(0);
         takenBytes = tail.bytes();
     }
 
@@ -144,12 +160,17 @@ final class ProducerStateManager {
         return seen
                 && writtenEnd != log.end().endOffset()
                 && !log.dirty()
+                && !awaitsMoreKeys()
                 && System.nanoTime() - lastTryNanos >= RETRY_NANOS;
+    }
+
+    private boolean awaitsMoreKeys() {
+        return keysSinceTaken.get() > 0 && System.nanoTime() - lastTryNanos < IDLE_WITH_KEYS_NANOS;
     }
 
     /** Takes a snapshot of a log that is idle. */
     void idle() {
-        if (!seen || writtenEnd == log.end().endOffset()) {
+        if (!seen || writtenEnd == log.end().endOffset() || awaitsMoreKeys()) {
             return;
         }
         appendLock.lock();

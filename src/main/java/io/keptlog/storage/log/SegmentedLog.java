@@ -290,7 +290,8 @@ final class SegmentedLog implements PartitionLog {
                 Math.max(1, current.size()),
                 size,
                 atRisk(persisted, last),
-                state.condition().state());
+                state.condition().state(),
+                appender == null ? 0 : appender.keysDroppedMicros());
     }
 
     AtRisk atRisk() {

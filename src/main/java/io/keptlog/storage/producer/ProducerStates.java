@@ -3,6 +3,8 @@ package io.keptlog.storage.producer;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.message.IdempotencyKey;
+import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import io.keptlog.storage.frame.FrameHeader;
 import java.util.ArrayList;
@@ -12,7 +14,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The state of one partition's idempotent producers, which recognises batches that are sent again. It depends only on the batches in the log
+ * The state of one partition's idempotent producers and its {@link IdempotencyKeys}, which recognises batches that are sent again. It depends only on the batches in the log
  * and their order, so it can be restored from the log, or from a snapshot and the frames after it.
  * <p>Not thread-safe: call it under the lock that orders the partition's appends. It changes only by {@link #applied}, after a successful
  * write, so a batch whose write failed is new when it is sent again.
@@ -30,17 +32,43 @@ public final class ProducerStates {
     /** By producer ID, in the order of their last appends. */
     private final Map<Long, ProducerState> states = new LinkedHashMap<>();
 
-    /** No producer has written. */
-    public ProducerStates() {}
+    private final IdempotencyKeys keys;
 
-    /** @param copy what {@link #list} returned */
+    /** No producer has written. */
+    public ProducerStates() {
+        this(ProducerSnapshot.EMPTY);
+    }
+
+    /** @param copy what {@link #list} returned; it has no idempotency keys */
     public ProducerStates(List<ProducerState> copy) {
+        this(new ProducerSnapshot(copy, IdempotencyKeys.Snapshot.NONE));
+    }
+
+    /** Takes over the snapshot, which must not be used for a second state. */
+    public ProducerStates(ProducerSnapshot snapshot) {
+        keys = new IdempotencyKeys(KeyMemory.OF_HEAP, snapshot.keys());
+        List<ProducerState> copy = snapshot.producers();
         for (ProducerState one : copy) {
             states.put(one.producerId(), one);
         }
         if (states.size() != copy.size() || copy.size() > PRODUCERS_PER_PARTITION_MAX) {
             throw new IllegalArgumentException(copy.size() + " producers, of which " + states.size() + " differ");
         }
+    }
+
+    /**
+     * Decides what to do with any batch.
+     *
+     * @param nowMicros append time that the batch would get
+     * @throws KeptlogException SEQUENCE_GAP, PRODUCER_FENCED, IDEMPOTENCY_KEY_REUSED, TRANSIENT_NOT_ACCEPTED: the batch must not be appended
+     */
+    public ProducerVerdict decide(MessageBatch batch, long nowMicros) {
+        if (batch.producer() != null) {
+            return decide(batch.producer(), batch.count(), nowMicros);
+        }
+        return batch.idempotencyKey() == null
+                ? ProducerVerdict.NEW
+                : keys.decide(batch.idempotencyKey(), batch.expectedOffset() == IdempotencyKey.ONLY_LOOK, nowMicros);
     }
 
     /**
@@ -61,10 +89,12 @@ public final class ProducerStates {
         return age > 0 ? ProducerVerdict.NEW : known.decide(stamp.sequence(), count);
     }
 
-    /** Call this for every frame of the log, in order. Frames without a producer change nothing. */
+    /** Call this for every frame of the log, in order. Frames without a producer or an idempotency key change nothing. */
     public void applied(FrameHeader frame) {
         if (frame.producer() != null) {
             applied(frame.producer(), frame.count(), frame.baseOffset(), frame.epoch(), frame.appendTimeMicros());
+        } else if (frame.idempotencyKey() != null) {
+            keys.applied(frame.idempotencyKey(), frame);
         }
     }
 
@@ -85,6 +115,14 @@ public final class ProducerStates {
         if (states.size() > PRODUCERS_PER_PARTITION_MAX) {
             states.remove(states.keySet().iterator().next());
         }
+    }
+
+    public IdempotencyKeys keys() {
+        return keys;
+    }
+
+    public ProducerSnapshot snapshot() {
+        return new ProducerSnapshot(list(), keys.snapshot());
     }
 
     /** A copy in the order of the last appends. */

@@ -2,6 +2,7 @@
 package io.keptlog.storage.tools;
 
 import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice.RecordRun;
@@ -160,6 +161,10 @@ public final class Dumper {
                     .with("producer_epoch", Integer.toUnsignedLong(producer.epoch()))
                     .with("producer_sequence", producer.sequence());
         }
+        IdempotencyKey once = header.idempotencyKey();
+        if (once != null) {
+            line.with("idempotency_key", String.format(Locale.ROOT, "%016x%08x", once.high(), once.low()));
+        }
         if (header.afterGap()) {
             line.with("after_gap", true);
         }
@@ -267,7 +272,9 @@ public final class Dumper {
             sink.accept(Line.of("producers").with("damaged", true));
             return;
         }
+        long keys = content.states().snapshot().keys().count();
         sink.accept(Line.of("producers")
+                .withUnlessNull("idempotency_keys", keys == 0 ? null : keys)
                 .with("segment", content.point().segmentBase())
                 .with("position", content.point().position())
                 .with("end_offset", content.point().chain().endOffset()));

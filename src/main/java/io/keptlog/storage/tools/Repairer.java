@@ -306,7 +306,7 @@ public final class Repairer {
             index.note(header.baseOffset(), position, header.appendTimeMicros());
             firstTimeMicros = firstTimeMicros == 0 ? header.appendTimeMicros() : firstTimeMicros;
             epochs = epochs.with(header.epoch(), header.baseOffset());
-            producers |= header.producer() != null;
+            producers |= header.isRepeatable();
             chain = chain.after(header, crc);
             position += copy.byteSize();
         }

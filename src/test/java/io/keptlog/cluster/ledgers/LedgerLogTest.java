@@ -23,6 +23,7 @@ import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.storage.IdempotentAppendContract;
 import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.TestBatches;
 import io.keptlog.system.harness.Await;
@@ -32,6 +33,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.stream.IntStream;
@@ -319,6 +322,43 @@ class LedgerLogTest {
         try (LedgerLog log = broker.reopen(spec, POLICY)) {
             assertThat(log.append(sent(5, 1), soon()).duplicate()).isTrue();
             assertThat(log.append(sent(6, 1), soon()).baseOffset()).isEqualTo(6);
+        }
+    }
+
+    @Test
+    void theNextOwnerKnowsIdempotencyKeysFromBlocksTheSnapshotAndLaterFrames() throws Exception {
+        PartitionSpec spec = LedgerFixture.newSpec(Durability.PERSISTED);
+        // One more than a block holds.
+        int keys = 4_097;
+        try (LedgerLog log = broker.create(spec, POLICY)) {
+            appendKeys(log, keys, false);
+        }
+        try (var other = new LedgerFixture(cluster);
+                LedgerLog former = broker.reopen(spec, POLICY)) {
+            assertThat(former.deleteSegments(2L * keys, Gap.Reason.RETENTION)).isNotEmpty();
+            former.append(IdempotentAppendContract.once("last", "body"), soon());
+            try (LedgerLog owner = other.reopen(spec, POLICY)) {
+                appendKeys(owner, keys, true);
+                assertThat(owner.append(IdempotentAppendContract.once("last", "body"), soon())
+                                .baseOffset())
+                        .isEqualTo(2L * keys);
+                assertThat(owner.status().endOffset()).isEqualTo(2L * keys + 2);
+            }
+        }
+        assertThat(ProducerSnapshots.remove(broker.metadata, PartitionStorage.name(spec)))
+                .hasSize(2);
+    }
+
+    private static void appendKeys(LedgerLog log, int keys, boolean known) throws Exception {
+        List<Callable<Appended>> appends = IntStream.range(0, keys)
+                .<Callable<Appended>>mapToObj(
+                        i -> () -> log.append(IdempotentAppendContract.once("key " + i, "body"), soon()))
+                .toList();
+        try (ExecutorService threads =
+                Executors.newFixedThreadPool(256, Thread.ofVirtual().factory())) {
+            for (Future<Appended> appended : threads.invokeAll(appends)) {
+                assertThat(appended.get().duplicate()).isEqualTo(known);
+            }
         }
     }
 

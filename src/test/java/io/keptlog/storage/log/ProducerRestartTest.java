@@ -31,6 +31,7 @@ import io.keptlog.storage.file.SimulatedFiles;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.log.format.CheckpointFile;
 import io.keptlog.storage.log.format.ProducerSnapshotFile;
+import io.keptlog.storage.producer.ProducerStates;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.charset.StandardCharsets;
@@ -267,7 +268,11 @@ class ProducerRestartTest {
                 ProducerSnapshotFile.read(cut, snapshot, incarnation).states().list();
         cut.delete(snapshot);
         ProducerSnapshotFile.write(
-                cut, snapshot, incarnation, new ProducerSnapshotFile.Point(end.endOffset(), 4096, end), states);
+                cut,
+                snapshot,
+                incarnation,
+                new ProducerSnapshotFile.Point(end.endOffset(), 4096, end),
+                new ProducerStates(states).snapshot());
         fixture.on(cut);
         PartitionLog reopened = fixture.find(log.spec());
         assertThat(fixture.reports).isEmpty();

@@ -5,14 +5,14 @@ import io.keptlog.storage.file.ChecksummedFile;
 import io.keptlog.storage.file.DurableFiles;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.frame.FrameChain;
-import io.keptlog.storage.producer.ProducerCodec;
-import io.keptlog.storage.producer.ProducerState;
+import io.keptlog.storage.producer.IdempotencyKeys;
+import io.keptlog.storage.producer.ProducerSnapshot;
 import io.keptlog.storage.producer.ProducerStates;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
-import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * 44  u32  zero
  * 48  u64  epoch of that frame
  * 56  u64  append time of that frame, microseconds since the epoch
- * 64       the producers, {@link ProducerCodec}
+ * 64       the producers and idempotency keys, {@link ProducerSnapshot}
  * </pre>
  */
 public final class ProducerSnapshotFile {
@@ -45,10 +45,11 @@ public final class ProducerSnapshotFile {
     /** The producers as they were at a point. */
     public record Content(Point point, ProducerStates states) {}
 
-    /** On stable storage when this returns. */
-    public static void write(FileLayer files, Path path, long incarnation, Point point, List<ProducerState> producers)
+    /** On stable storage when this returns, with its blocks of keys. The blocks that only earlier snapshots needed are deleted. */
+    public static void write(FileLayer files, Path path, long incarnation, Point point, ProducerSnapshot snapshot)
             throws IOException {
-        byte[] encoded = ProducerCodec.encode(producers);
+        KeyBlockFiles blocks = blocks(files, path);
+        byte[] encoded = snapshot.encode(blocks);
         MemorySegment bytes = ChecksummedFile.allocate(HEADER_BYTES + (long) encoded.length);
         ByteBuffer out = ChecksummedFile.content(bytes)
                 .putLong(incarnation)
@@ -57,13 +58,20 @@ public final class ProducerSnapshotFile {
         point.chain.write(out);
         out.put(encoded);
         DurableFiles.replace(files, path, ChecksummedFile.seal(bytes, MAGIC, incarnation, bytes.byteSize()));
+        if (!snapshot.keys().equals(IdempotencyKeys.Snapshot.NONE)) {
+            blocks.deleteAllBut(snapshot.blockIds());
+        }
+    }
+
+    private static KeyBlockFiles blocks(FileLayer files, Path path) {
+        return new KeyBlockFiles(files, Objects.requireNonNull(path.getParent()));
     }
 
     /**
-     * @return null when the file is missing, damaged or of another incarnation
+     * @return null when the file or one of its blocks of keys is missing, damaged or of another incarnation
      */
     public static @Nullable Content read(FileLayer files, Path path, long incarnation) throws IOException {
-        long maxBytes = HEADER_BYTES + (long) ProducerCodec.BYTES_MAX;
+        long maxBytes = HEADER_BYTES + (long) ProducerSnapshot.BYTES_MAX;
         MemorySegment bytes = ChecksummedFile.read(files, path, HEADER_BYTES, maxBytes);
         if (bytes == null || !ChecksummedFile.isValid(bytes, MAGIC, incarnation, bytes.byteSize())) {
             return null;
@@ -75,7 +83,7 @@ public final class ProducerSnapshotFile {
         var point = new Point(in.getLong(), in.getLong(), FrameChain.read(in));
         byte[] encoded = new byte[in.remaining()];
         in.get(encoded);
-        ProducerStates states = ProducerCodec.decode(encoded);
-        return states == null ? null : new Content(point, states);
+        ProducerSnapshot snapshot = ProducerSnapshot.decode(encoded, blocks(files, path));
+        return snapshot == null ? null : new Content(point, new ProducerStates(snapshot));
     }
 }

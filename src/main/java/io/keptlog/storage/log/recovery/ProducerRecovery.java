@@ -102,7 +102,7 @@ final class ProducerRecovery {
 
         private void apply(FrameHeader header, int headerCrc, long at, MemorySegment bytes) {
             states.applied(header);
-            seen |= header.producer() != null;
+            seen |= header.isRepeatable();
         }
 
         /** @return whether the frames after the point form a chain up to the end of the log */

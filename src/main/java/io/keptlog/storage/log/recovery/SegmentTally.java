@@ -28,6 +28,6 @@ final class SegmentTally implements FrameVisitor {
         if (firstAppendTimeMicros == 0) {
             firstAppendTimeMicros = header.appendTimeMicros();
         }
-        producerSeen |= header.producer() != null;
+        producerSeen |= header.isRepeatable();
     }
 }

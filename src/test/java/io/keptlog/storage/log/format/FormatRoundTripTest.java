@@ -202,7 +202,7 @@ class FormatRoundTripTest {
         states.applied(new ProducerStamp(8, 0, 0), 1, 13, 4, 1_001);
         states.applied(new ProducerStamp(-7, -1, -87), 2, 14, 5, 1_002);
         var point = new ProducerSnapshotFile.Point(5, 4096, new FrameChain(16, 3, 5, 1_002));
-        ProducerSnapshotFile.write(files, file, 77, point, states.list());
+        ProducerSnapshotFile.write(files, file, 77, point, states.snapshot());
         ProducerSnapshotFile.Content read = ProducerSnapshotFile.read(files, file, 77);
         assertThat(read.point()).isEqualTo(point);
         assertThat(read.states().list()).isEqualTo(states.list());

@@ -72,7 +72,7 @@ class SmallFileBytesTest {
         var states = new ProducerStates();
         states.applied(new ProducerStamp(-7, -1, -90), 3, 10, 4, 1_000);
         ProducerSnapshotFile.write(
-                files, file, INCARNATION, new ProducerSnapshotFile.Point(5, 4096, END), states.list());
+                files, file, INCARNATION, new ProducerSnapshotFile.Point(5, 4096, END), states.snapshot());
         assertThat(bytes(file, 0, 9000))
                 .isEqualTo("4b4c505290aa9a89080706050403020105000000000000000010000000000000"
                         + "10000000000000000d0c0b0a000000000500000000000000ea03000000000000"

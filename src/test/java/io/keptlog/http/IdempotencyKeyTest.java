@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.system.harness.Await;
+import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.Reply;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class IdempotencyKeyTest extends EventsFixture {
+    private Reply once(String query, String key, String body) {
+        return send(query, Client.NDJSON, body, "Idempotency-Key", key);
+    }
+
+    private static String place(Reply reply) {
+        return reply.number("/confirmations/0/partition_id") + "/" + reply.number("/confirmations/0/base_offset") + "-"
+                + reply.number("/confirmations/0/end_offset");
+    }
+
+    @Test
+    void aRetryGetsTheFirstReceiptUntilAPurge() {
+        topic = root.newTopic(3);
+        String lines = "a\n".repeat(1_500);
+        Reply first = once("", "k", lines).expect(201);
+        assertThat(first.at("/confirmations")).hasSize(1);
+        assertThat(place(once("", "\"k\"", lines).expect(200).has("/stored_lines", 1_500)))
+                .isEqualTo(place(first));
+        assertThat(place(send("?id_from=X-Delivery", Client.NDJSON, lines, "x-delivery", "k")
+                        .expect(200)))
+                .isEqualTo(place(first));
+        once("", "k", "other").refused(422, 422, "idempotency_key_reused");
+        once("?ack=none", "k", lines).expect(202);
+        assertThat(payloads()).hasSize(1_500);
+
+        root.delete(topic + "/purge").expect(204);
+        once("", "k", "other").expect(201);
+    }
+
+    @Test
+    void retriesAreFoundWhereTheyWentBeforePartitionsWereAdded() {
+        Map<String, String> places = new HashMap<>();
+        for (int round = 0; round < 3; round++) {
+            for (int i = 0; i < 6; i++) {
+                String key = round + "-" + i;
+                places.put(
+                        key,
+                        place(once(i % 2 == 0 ? "" : "?key=of" + key, key, "body")
+                                .expect(201)));
+            }
+            root.post(topic + "/partitions", "{'partitions_count': 2}").expect(200, 201, 204);
+        }
+        places.forEach((key, place) -> assertThat(place(once(key.charAt(2) % 2 == 0 ? "" : "?key=of" + key, key, "body")
+                        .expect(200)))
+                .isEqualTo(place));
+        assertThat(payloads()).hasSize(18);
+    }
+
+    @Test
+    void aRequestThatIsNotOneBatchForOnePartitionIsRefusedAndLeavesNoTrace() {
+        once("?key_from=/a", "k", "{\"a\":1}\n{\"a\":1}").refused(400).has("/field", "key_from");
+        once("", "k", "a\n".repeat(1_000_001)).refused(413);
+        once("", "k", "a\n".repeat(900_000)).refused(413);
+        send(
+                        "",
+                        ENVELOPE,
+                        Client.json("{'events': [{'key': 'a', 'text': ''}, {'key': 'b', 'text': ''}]}"),
+                        "Idempotency-Key",
+                        "k")
+                .refused(400);
+        send(
+                        "?key=a",
+                        "",
+                        "a",
+                        "Idempotency-Key",
+                        "k",
+                        "Keptlog-Producer-Id",
+                        "1",
+                        "Keptlog-Producer-Epoch",
+                        "0",
+                        "Keptlog-Producer-Sequence",
+                        "0")
+                .refused(400);
+        once("", "", "a").refused(400);
+        once("?key_from=/a", "k", "{\"a\":1}").expect(201).has("/confirmations/0/base_offset", 0);
+    }
+
+    @Test
+    void theWindowIsAnOptionOfTheTopic() {
+        root.get(topic)
+                .has("/options/idempotency_window/value", "3600000000")
+                .has("/idempotency_reach", 3_600_000_000L);
+        root.put(topic, "{'idempotency_window': '3600'}").refused(400);
+        root.put(topic, "{'idempotency_window': '1s'}").expect(204);
+        root.put(topic, "{'message_expiry': '1d'}").expect(204);
+        root.get(topic).has("/options/idempotency_window/explicit", true).has("/idempotency_reach", 1_000_000);
+        once("", "k", "a").expect(201);
+        Await.until(
+                "the key is forgotten",
+                Duration.ofSeconds(30),
+                () -> once("", "k", "a").status() == 201);
+        assertThat(root.get("/actuator/prometheus").text()).contains("keptlog_idempotency_reach_seconds 1.0");
+        root.put(topic, "{'reset': ['idempotency_window']}").expect(204);
+        root.get(topic).has("/idempotency_reach", 3_600_000_000L);
+    }
+}
