@@ -29,8 +29,10 @@ tags:
   name: Messages
 - description: Store how far a consumer has read.
   name: Consumer offsets
-- description: Share an offset among several programs.
+- description: Share work among several programs and see their lag.
   name: Consumer groups
+- description: Workers of a group take messages on a lease and acknowledge them.
+  name: Claims
 - description: Each partition is one ordered log.
   name: Partitions
 - description: See what is at risk and what recovery has found.
@@ -428,6 +430,30 @@ paths:
       summary: List the partitions and their owners
       tags:
       - Cluster
+  /consumer-groups:
+    get:
+      description: Lists the groups of the topics for which the caller has read_topic.
+      operationId: listAllConsumerGroups
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/AllGroupsReply"
+          description: OK
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+      summary: List the groups of all topics
+      tags:
+      - Consumer groups
   /durability:
     get:
       description: Needs read_servers. Probes the disk again when the last probe is
@@ -1321,7 +1347,7 @@ paths:
       tags:
       - Consumer groups
     post:
-      description: Needs read_topic.
+      description: "Needs read_topic; with options, manage_topic."
       operationId: createConsumerGroup
       parameters:
       - example: orders
@@ -1376,7 +1402,8 @@ paths:
       - Consumer groups
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}:
     get:
-      description: Needs read_topic.
+      description: "Needs read_topic. Shows its options, its lag, and what holds it\
+        \ up."
       operationId: getConsumerGroup
       parameters:
       - example: orders
@@ -1421,8 +1448,63 @@ paths:
       summary: Get a consumer group by id or name
       tags:
       - Consumer groups
+    put:
+      description: Needs manage_topic. Absent options stay unchanged. order cannot
+        be changed after the first claim.
+      operationId: updateConsumerGroup
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/UpdateGroup"
+        required: true
+      responses:
+        "204":
+          description: No Content
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: "Change a group's options, pause it or resume it"
+      tags:
+      - Consumer groups
     delete:
-      description: Needs read_topic.
+      description: "Needs read_topic; if the group has options, manage_topic."
       operationId: deleteConsumerGroup
       parameters:
       - example: orders
@@ -1461,6 +1543,623 @@ paths:
         "507":
           $ref: "#/components/responses/Refused507"
       summary: Delete a consumer group and its offsets
+      tags:
+      - Consumer groups
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/blocked/{partition_id}/{offset}/retry:
+    post:
+      description: "Needs manage_topic. Its count starts anew. In the example, replace\
+        \ partition and offset by one of the group's blocked_messages."
+      operationId: retryBlockedMessage
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      - example: 0
+        in: path
+        name: partition_id
+        required: true
+        schema:
+          type: string
+      - example: 0
+        in: path
+        name: offset
+        required: true
+        schema:
+          type: integer
+          format: uint64
+          minimum: 0
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ClaimReceipt"
+          description: The decision is stored as the topic's consumer_offset_durability
+            says.
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Deliver a blocked message again
+      tags:
+      - Claims
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/blocked/{partition_id}/{offset}/skip:
+    post:
+      description: "Needs manage_topic. The group goes on without it. In the example,\
+        \ replace partition and offset by one of the group's blocked_messages."
+      operationId: skipBlockedMessage
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      - example: 0
+        in: path
+        name: partition_id
+        required: true
+        schema:
+          type: string
+      - example: 0
+        in: path
+        name: offset
+        required: true
+        schema:
+          type: integer
+          format: uint64
+          minimum: 0
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ClaimReceipt"
+          description: The decision is stored as the topic's consumer_offset_durability
+            says.
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Pass a blocked message
+      tags:
+      - Claims
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/claims:
+    post:
+      description: "Needs poll_messages. Takes messages of one partition on a lease:\
+        \ acknowledge them, or they come again. With Accept: application/octet-stream,\
+        \ the body is one exact payload and the rest is in headers."
+      operationId: claimMessages
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      - description: Default 1. More than 1000 counts as 1000.
+        example: 10
+        in: query
+        name: max_messages
+        schema:
+          type: integer
+          format: int32
+          minimum: 1
+      - description: "Of the payloads, such as 1MiB; the first message is taken whatever\
+          \ its size. Default and most: 16MiB."
+        in: query
+        name: max_bytes
+        schema:
+          type: string
+      - description: "How long to wait for a message, with its unit; at most 60s.\
+          \ Default 0."
+        example: 200ms
+        in: query
+        name: wait
+        schema:
+          type: string
+      - description: "1s to 1h. Default: the group's option."
+        in: query
+        name: lease
+        schema:
+          type: string
+      - description: "Only this partition. Default: all, in turn."
+        example: 0
+        in: query
+        name: partition_id
+        schema:
+          type: integer
+          format: int64
+          maximum: 4294967295
+          minimum: 0
+      - description: base64 gives the exact bytes of every payload.
+        in: query
+        name: payload
+        schema:
+          type: string
+          enum:
+          - base64
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Claim"
+            application/octet-stream:
+              schema:
+                type: string
+                format: binary
+          description: The claim. The headers come only with application/octet-stream.
+          headers:
+            Keptlog-Claim-Id:
+              schema:
+                type: string
+            Keptlog-Content-Type:
+              description: The content type exactly as it was stored.
+              schema:
+                type: string
+            Keptlog-Delivery-Count:
+              schema:
+                type: integer
+                format: int32
+            Keptlog-Key:
+              description: Up to 1 KiB. A key that is not plain text comes in Keptlog-Key-Base64.
+              schema:
+                type: string
+            Keptlog-Lease-Ms:
+              schema:
+                type: integer
+                format: int64
+            Keptlog-Offset:
+              schema:
+                type: integer
+                format: int64
+            Keptlog-Partition:
+              schema:
+                type: integer
+                format: int32
+        "204":
+          description: "There is nothing to claim, or the group is paused."
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Claim messages
+      tags:
+      - Claims
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/claims/{claim_id}/ack:
+    post:
+      description: "Needs poll_messages, and the user who made the claim. A group\
+        \ with an order accepts only the first messages of each key or partition.\
+        \ It is safe to repeat. In the example, replace the claim's id."
+      operationId: acknowledgeClaim
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      - example: the-claim_id-of-a-claim
+        in: path
+        name: claim_id
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              example: {}
+              properties:
+                offsets:
+                  type: array
+                  description: Some of the claim's messages. Default all.
+                  items:
+                    type: integer
+                    format: int64
+                    minimum: 0
+                  maxItems: 1000
+        description: "Optional, and JSON whatever its content type says."
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ClaimReceipt"
+          description: "The messages are acknowledged, as durably as the topic's consumer_offset_durability\
+            \ says."
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "409":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Error"
+          description: "claim_expired: the claim has ended, or somebody else has its\
+            \ messages. ack_out_of_order: an earlier message of the key is not acknowledged.\
+            \ Nothing was changed."
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Acknowledge a claim
+      tags:
+      - Claims
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/claims/{claim_id}/extend:
+    post:
+      description: "Needs poll_messages, and the user who made the claim. The new\
+        \ lease counts from now. In the example, replace the claim's id."
+      operationId: extendClaim
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      - example: the-claim_id-of-a-claim
+        in: path
+        name: claim_id
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              example:
+                lease: 30s
+              properties:
+                lease:
+                  type: string
+                  description: "1s to 1h. Default: the claim's lease once more."
+        description: "Optional, and JSON whatever its content type says."
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ClaimReceipt"
+          description: The lease runs for lease_ms.
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "409":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Error"
+          description: "claim_expired: the claim has ended, or somebody else has its\
+            \ messages. ack_out_of_order: an earlier message of the key is not acknowledged.\
+            \ Nothing was changed."
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Extend a claim's lease
+      tags:
+      - Claims
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/claims/{claim_id}/release:
+    post:
+      description: "Needs poll_messages, and the user who made the claim. Later messages\
+        \ of the same key go back with the released ones, uncounted. In the example,\
+        \ replace the claim's id."
+      operationId: releaseClaim
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      - example: the-claim_id-of-a-claim
+        in: path
+        name: claim_id
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              example:
+                delay: 5s
+                outcome: retry
+                reason: the database is down
+              properties:
+                delay:
+                  type: string
+                  description: "The pause before the messages come again, with its\
+                    \ unit; at most 30d."
+                offsets:
+                  type: array
+                  description: Some of the claim's messages. Default all.
+                  items:
+                    type: integer
+                    format: int64
+                    minimum: 0
+                  maxItems: 1000
+                outcome:
+                  type: string
+                  description: "retry (default): counted, after the back-off. return:\
+                    \ at once, not counted. reject: a dead letter now."
+                  enum:
+                  - retry
+                  - return
+                  - reject
+                reason:
+                  type: string
+                  description: A dead letter keeps its first 255 bytes.
+        description: "Optional, and JSON whatever its content type says."
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ClaimReceipt"
+          description: The messages are released.
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "409":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Error"
+          description: "claim_expired: the claim has ended, or somebody else has its\
+            \ messages. ack_out_of_order: an earlier message of the key is not acknowledged.\
+            \ Nothing was changed."
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Give up a claim
+      tags:
+      - Claims
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/reset:
+    post:
+      description: "Needs poll_messages; if the group has options, manage_topic. Sets\
+        \ its offset in every partition, and ends its open claims. After an error,\
+        \ repeat it: some partitions may have moved."
+      operationId: resetConsumerGroup
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/ResetGroup"
+        required: true
+      responses:
+        "204":
+          description: No Content
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: "Move a group to the first message, to now or to a time"
       tags:
       - Consumer groups
   /streams/{stream_id}/topics/{topic_id}/consumer-offsets:
@@ -1533,8 +2232,10 @@ paths:
       tags:
       - Consumer offsets
     put:
-      description: Needs poll_messages. 204 means that the offset is stored as the
-        topic's consumer_offset_durability promises. A lower offset rewinds the consumer.
+      description: "Needs poll_messages. 204 means that the offset is stored as the\
+        \ topic's consumer_offset_durability promises. A lower offset rewinds the\
+        \ consumer. For a group, it ends the open claims of the partition, and needs\
+        \ manage_topic if the group has options."
       operationId: storeConsumerOffset
       parameters:
       - example: orders
@@ -1587,8 +2288,10 @@ paths:
       - Consumer offsets
   /streams/{stream_id}/topics/{topic_id}/consumer-offsets/{consumer_id}:
     delete:
-      description: Needs poll_messages. 204 means that the deletion is as durable
-        as the topic's consumer_offset_durability promises.
+      description: "Needs poll_messages. 204 means that the deletion is as durable\
+        \ as the topic's consumer_offset_durability promises. For a group, it ends\
+        \ the open claims of the partition, and needs manage_topic if the group has\
+        \ options."
       operationId: deleteConsumerOffset
       parameters:
       - example: orders
@@ -3708,6 +4411,16 @@ components:
         token:
           type: string
           description: "Send it as 'Authorization: Bearer <token>'."
+    AllGroupsReply:
+      type: object
+      properties:
+        groups:
+          type: array
+          items:
+            $ref: "#/components/schemas/GroupOfTopic"
+        more:
+          type: boolean
+          description: "Whether there are more than these 1,000."
     AtRisk:
       type: object
       properties:
@@ -3740,6 +4453,48 @@ components:
           type: integer
           format: uint64
           minimum: 0
+    BlockedMessage:
+      type: object
+      properties:
+        delivery_count:
+          type: integer
+          format: int32
+        key:
+          type:
+          - string
+          - object
+          - "null"
+          description: "Text, an object with the member base64 for other bytes, or\
+            \ null."
+        offset:
+          type: integer
+          format: int64
+        partition_id:
+          type: integer
+          format: int32
+        reason:
+          type: string
+    BlockingKey:
+      type: object
+      properties:
+        key:
+          type:
+          - string
+          - object
+          - "null"
+          description: "Text, an object with the member base64 for other bytes, or\
+            \ null."
+        offset:
+          type: integer
+          format: int64
+        partition_id:
+          type: integer
+          format: int32
+        waiting:
+          type: integer
+          format: int32
+          description: "Later messages that wait for it, as far as the group has looked\
+            \ ahead."
     BookieReply:
       type: object
       description: "A bookie that is registered, or that ledgers refer to. Metrics\
@@ -3876,6 +4631,79 @@ components:
           oneOf:
           - $ref: "#/components/schemas/Permissions"
           - type: "null"
+    Claim:
+      type: object
+      properties:
+        claim_id:
+          type: string
+        events:
+          type: array
+          items:
+            $ref: "#/components/schemas/Event"
+        gaps:
+          type: array
+          items:
+            $ref: "#/components/schemas/EventGap"
+        lease_ms:
+          type: integer
+          format: int64
+        partition_id:
+          type: integer
+          format: int32
+      required:
+      - claim_id
+      - events
+      - gaps
+      - lease_ms
+      - partition_id
+    ClaimReceipt:
+      type: object
+      properties:
+        copies:
+          type: integer
+          format: int32
+        durability:
+          type: string
+          enum:
+          - replicated
+          - persisted
+        entry_id:
+          type: integer
+          format: int64
+          description: Only in a cluster.
+        lease_ms:
+          type: integer
+          format: int64
+          description: Only after an extension.
+        ledger_id:
+          type: integer
+          format: int64
+          description: Only in a cluster.
+        messages:
+          type: integer
+          format: int32
+          description: How many messages the call was about.
+        partition_id:
+          type: integer
+          format: int32
+        stored_in:
+          type: string
+          enum:
+          - page_cache
+          - stable_storage
+          - ack_quorum
+        stored_offset:
+          type:
+          - integer
+          - "null"
+          format: int64
+          description: The group's last offset with no unfinished message before it.
+      required:
+      - copies
+      - durability
+      - messages
+      - partition_id
+      - stored_in
     ClientReply:
       type: object
       description: A user at an address that made a request in the last five minutes.
@@ -4031,6 +4859,40 @@ components:
       - string
       description: "A number up to 4294967295, or a name."
       example: billing
+    ConsumerLag:
+      type: object
+      description: "The lag of one consumer, also counting the partitions in which\
+        \ it has no offset."
+      properties:
+        complete:
+          type: boolean
+          description: False if a partition could not be asked in time; the counts
+            may then be too low.
+        consumer_id:
+          type: integer
+          format: int64
+        consumer_kind:
+          type: string
+          example: consumer
+        consumer_name:
+          type:
+          - string
+          - "null"
+          example: billing
+        holds_back_retention:
+          type: boolean
+          description: Whether messages that are due for deletion are kept for it.
+        lag_messages:
+          type: integer
+          format: int64
+          description: Messages that can be read and are not finished.
+        lag_seconds:
+          type: number
+          format: double
+          description: Age of the oldest of them.
+        partitions_without_offset:
+          type: integer
+          format: int32
     ConsumerPosition:
       type: object
       description: The position of one consumer in one partition.
@@ -4081,6 +4943,11 @@ components:
           type: boolean
           description: "Whether some are missing: there are more than 10,000, or it\
             \ took too long."
+        totals:
+          type: array
+          description: "The same consumers, each over all partitions."
+          items:
+            $ref: "#/components/schemas/ConsumerLag"
     CopyCounts:
       type: object
       description: "Copies of each entry in the range, by what the bookies answered."
@@ -4106,6 +4973,18 @@ components:
           type: string
           description: "1 to 255 bytes of UTF-8, without control characters."
           example: billing
+        options:
+          type:
+          - object
+          - "null"
+          additionalProperties:
+            $ref: "#/components/schemas/OptionText"
+          description: "order (key, partition or none), start (first, now or a time),\
+            \ lease, backoff, backoff_max, max_deliveries, dead_letter_topic, on_dead_letter\
+            \ (block or skip), delay, paused, pause_after. Durations need a unit."
+          example:
+            lease: 1m
+            max_deliveries: 5
       required:
       - name
     CreatePartitions:
@@ -4462,6 +5341,11 @@ components:
           example: application/json
         data:
           description: "The payload, if it is valid JSON and has a JSON content type."
+        delivery_count:
+          type: integer
+          format: int32
+          description: "Only in a claim: how often the event was delivered, including\
+            \ this time."
         headers:
           type: object
           additionalProperties:
@@ -4637,12 +5521,56 @@ components:
           type: boolean
     GroupDetailsReply:
       type: object
-      description: A consumer group with its members. Clients cannot join a group
-        over HTTP.
+      description: A consumer group with its partitions and what holds it up. Clients
+        cannot join a group over HTTP.
       properties:
+        blocked:
+          type: integer
+          format: int64
+          description: Dead letters that are still in their partition.
+        blocked_messages:
+          type: array
+          description: "Dead letters that are still in their partition: at most 10\
+            \ of each, and 100 in all."
+          items:
+            $ref: "#/components/schemas/BlockedMessage"
+        blocking_keys:
+          type: array
+          description: "The messages behind which most others wait: at most 10 of\
+            \ each partition, and 100 in all."
+          items:
+            $ref: "#/components/schemas/BlockingKey"
+        claimed:
+          type: integer
+          format: int64
+          description: Messages in the open claims.
+        complete:
+          type: boolean
+          description: False if a partition could not be asked in time; the counts
+            may then be too low.
+        dead_letters:
+          type: integer
+          format: int64
+          description: Since the group was last reset.
+        holds_back_retention:
+          type: boolean
+          description: Whether messages that are due for deletion are kept for it.
         id:
           type: integer
           format: int32
+        lag_messages:
+          type: integer
+          format: int64
+          description: Messages that can be read and are not finished.
+        lag_seconds:
+          type: number
+          format: double
+          description: Age of the oldest of them.
+        lost:
+          type: integer
+          format: int64
+          description: Messages that were deleted or damaged before the group had
+            finished them.
         members:
           type: array
           items:
@@ -4653,9 +5581,32 @@ components:
         name:
           type: string
           example: billing
+        open_claims:
+          type: integer
+          format: int64
+        options:
+          type: object
+          additionalProperties:
+            $ref: "#/components/schemas/OptionReply"
+          description: "All options in effect, by key."
+        partitions:
+          type: array
+          items:
+            $ref: "#/components/schemas/GroupPartition"
         partitions_count:
           type: integer
           format: int32
+        pause_reason:
+          type:
+          - string
+          - "null"
+          description: Why the group has paused itself; otherwise null.
+        paused:
+          type: boolean
+        retrying:
+          type: integer
+          format: int64
+          description: Messages that have failed and will come again.
     GroupMembership:
       type: object
       properties:
@@ -4668,23 +5619,207 @@ components:
         topic_id:
           type: integer
           format: int32
-    GroupReply:
+    GroupOfTopic:
       type: object
-      description: "A consumer group. Clients cannot join a group over HTTP, so it\
-        \ has no members."
       properties:
+        blocked:
+          type: integer
+          format: int64
+          description: Dead letters that are still in their partition.
+        claimed:
+          type: integer
+          format: int64
+          description: Messages in the open claims.
+        complete:
+          type: boolean
+          description: False if a partition could not be asked in time; the counts
+            may then be too low.
+        dead_letters:
+          type: integer
+          format: int64
+          description: Since the group was last reset.
+        holds_back_retention:
+          type: boolean
+          description: Whether messages that are due for deletion are kept for it.
         id:
           type: integer
           format: int32
+        lag_messages:
+          type: integer
+          format: int64
+          description: Messages that can be read and are not finished.
+        lag_seconds:
+          type: number
+          format: double
+          description: Age of the oldest of them.
+        lost:
+          type: integer
+          format: int64
+          description: Messages that were deleted or damaged before the group had
+            finished them.
         members_count:
           type: integer
           format: int32
         name:
           type: string
           example: billing
+        open_claims:
+          type: integer
+          format: int64
+        options:
+          type: object
+          additionalProperties:
+            $ref: "#/components/schemas/OptionReply"
+          description: "All options in effect, by key."
         partitions_count:
           type: integer
           format: int32
+        pause_reason:
+          type:
+          - string
+          - "null"
+          description: Why the group has paused itself; otherwise null.
+        paused:
+          type: boolean
+        retrying:
+          type: integer
+          format: int64
+          description: Messages that have failed and will come again.
+        stream_id:
+          type: integer
+          format: int32
+        stream_name:
+          type: string
+        topic_id:
+          type: integer
+          format: int32
+        topic_name:
+          type: string
+    GroupPartition:
+      type: object
+      properties:
+        blocked:
+          type: integer
+          format: int64
+          description: Dead letters that are still in their partition.
+        claimed:
+          type: integer
+          format: int64
+          description: Messages in the open claims.
+        complete:
+          type: boolean
+          description: False if a partition could not be asked in time; the counts
+            may then be too low.
+        dead_letters:
+          type: integer
+          format: int64
+          description: Since the group was last reset.
+        hindrance:
+          type:
+          - string
+          - "null"
+          description: "Why the group does not get on here, or why nothing is known;\
+            \ otherwise null."
+        holds_back_retention:
+          type: boolean
+          description: Whether messages that are due for deletion are kept for it.
+        lag_messages:
+          type: integer
+          format: int64
+          description: Messages that can be read and are not finished.
+        lag_seconds:
+          type: number
+          format: double
+          description: Age of the oldest of them.
+        lost:
+          type: integer
+          format: int64
+          description: Messages that were deleted or damaged before the group had
+            finished them.
+        open_claims:
+          type: integer
+          format: int64
+        partition_id:
+          type: integer
+          format: int32
+        retrying:
+          type: integer
+          format: int64
+          description: Messages that have failed and will come again.
+        stored_offset:
+          type:
+          - integer
+          - "null"
+          format: int64
+          description: "The last offset with no unfinished message before it, or null."
+    GroupReply:
+      type: object
+      description: "A consumer group. Clients cannot join a group over HTTP, so it\
+        \ has no members."
+      properties:
+        blocked:
+          type: integer
+          format: int64
+          description: Dead letters that are still in their partition.
+        claimed:
+          type: integer
+          format: int64
+          description: Messages in the open claims.
+        complete:
+          type: boolean
+          description: False if a partition could not be asked in time; the counts
+            may then be too low.
+        dead_letters:
+          type: integer
+          format: int64
+          description: Since the group was last reset.
+        holds_back_retention:
+          type: boolean
+          description: Whether messages that are due for deletion are kept for it.
+        id:
+          type: integer
+          format: int32
+        lag_messages:
+          type: integer
+          format: int64
+          description: Messages that can be read and are not finished.
+        lag_seconds:
+          type: number
+          format: double
+          description: Age of the oldest of them.
+        lost:
+          type: integer
+          format: int64
+          description: Messages that were deleted or damaged before the group had
+            finished them.
+        members_count:
+          type: integer
+          format: int32
+        name:
+          type: string
+          example: billing
+        open_claims:
+          type: integer
+          format: int64
+        options:
+          type: object
+          additionalProperties:
+            $ref: "#/components/schemas/OptionReply"
+          description: "All options in effect, by key."
+        partitions_count:
+          type: integer
+          format: int32
+        pause_reason:
+          type:
+          - string
+          - "null"
+          description: Why the group has paused itself; otherwise null.
+        paused:
+          type: boolean
+        retrying:
+          type: integer
+          format: int64
+          description: Messages that have failed and will come again.
     HeaderPart:
       type: object
       properties:
@@ -4995,12 +6130,12 @@ components:
           type: boolean
           description: Whether it can be changed later.
     OptionText:
-      type:
-      - boolean
-      - integer
-      - string
+      type: object
       description: "A string, true, false or a whole number."
-      example: 7 days
+      example: 604800000000
+      properties:
+        text:
+          type: string
     OwnersReply:
       type: object
       description: Which broker owns which partition.
@@ -5386,6 +6521,17 @@ components:
         policy:
           $ref: "#/components/schemas/QuorumPolicy"
           description: Applies to the next ledger.
+    ResetGroup:
+      type: object
+      properties:
+        to:
+          type:
+          - string
+          - "null"
+          description: "first, now, an RFC 3339 time, or a duration ago such as 15m."
+          example: first
+      required:
+      - to
     SendMessages:
       type: object
       description: "Messages for one partition. Unknown members are refused here.\
@@ -5946,6 +7092,30 @@ components:
         size:
           type: string
           example: 1.2 MB
+    UpdateGroup:
+      type: object
+      properties:
+        options:
+          type:
+          - object
+          - "null"
+          additionalProperties:
+            $ref: "#/components/schemas/OptionText"
+          description: "order (key, partition or none), start (first, now or a time),\
+            \ lease, backoff, backoff_max, max_deliveries, dead_letter_topic, on_dead_letter\
+            \ (block or skip), delay, paused, pause_after. Durations need a unit.\
+            \ Null returns an option to its default."
+          example:
+            paused: false
+        reset:
+          type:
+          - array
+          - "null"
+          description: Keys of options that return to their default.
+          example: []
+          items:
+            type: string
+          uniqueItems: true
     UpdateStream:
       type: object
       description: "Changes, each a member of its own: the name, and in a cluster\

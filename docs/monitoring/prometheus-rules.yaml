@@ -21,6 +21,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the disk is full, and writes are refused"
           description: "Acknowledged messages are safe, and reads continue. Free some space, and writes resume within seconds."
+      - alert: KeptlogDiskNearlyFull
+        expr: 1 - keptlog_disk_free_bytes / keptlog_disk_size_bytes > 0.85
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the disk of the data directory is {{ $value | humanizePercentage }} full"
+          description: "A full disk refuses writes. keptlog_topic_size_bytes shows the largest topics: give them a message_expiry or a max_topic_size, or enlarge the disk."
       - alert: KeptlogAtRiskForLong
         expr: keptlog_at_risk_age_seconds > 10
         for: 1m
@@ -63,6 +70,40 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: more than one 5xx error per second"
           description: "The server's log has the reasons, and GET /actuator/health shows what is wrong now (docs/operating.md, When something is wrong)."
+
+  # Each broker of a cluster counts its own partitions, so these rules combine the instances of a job.
+  - name: keptlog-consumers
+    rules:
+      - alert: KeptlogLagGrowing
+        expr: >-
+          sum by (job, stream, topic, group, consumer) (keptlog_consumer_lag_messages) > sum by (job, stream, topic, group, consumer) (keptlog_consumer_lag_messages offset 10m)
+          and max by (job, stream, topic, group, consumer) (keptlog_consumer_lag_seconds) > 300
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.group }}{{ $labels.consumer }} on {{ $labels.stream }}/{{ $labels.topic }} falls further behind, now by {{ $value }} messages"
+          description: "Its oldest message has waited for more than 5 minutes. Check that its workers run, or add some. For a group with a delay, raise this rule's 300 s above it (docs/claims.md, Seeing a group)."
+      - alert: KeptlogGroupPaused
+        expr: max by (job, stream, topic, group) (keptlog_group_paused) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }} is paused"
+          description: "GET of the group shows a pause_reason if it has paused itself after many dead letters. Remove the cause, then set its option paused to false (docs/claims.md, Dead letters)."
+      - alert: KeptlogGroupBlocked
+        expr: sum by (job, stream, topic, group) (keptlog_group_blocked_messages) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }} has dead letters that block: {{ $value }}"
+          description: "GET of the group lists them, and says why if they cannot be moved to its dead letter topic. Retry or skip each (docs/claims.md, Dead letters)."
+      - alert: KeptlogConsumerHoldsBackRetention
+        expr: max by (job, stream, topic, group, consumer) (keptlog_consumer_holds_back_retention) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.group }}{{ $labels.consumer }} on {{ $labels.stream }}/{{ $labels.topic }} keeps messages that are due for deletion"
+          description: "The topic grows past its limits until it has read them. If it will not come back, delete the group, or the consumer's stored offsets."
 
   # For clusters. Every broker reports every bookie, so these rules take one value per bookie with max or min, and add up only what each broker counts for itself.
   # Scrape all brokers of a cluster, and no other servers, in one job.

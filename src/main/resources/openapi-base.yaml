@@ -25,7 +25,8 @@ tags:
   - {name: Events, description: Send anything and read it from all partitions at once.}
   - {name: Messages, description: Send and read the same messages as Iggy's clients do.}
   - {name: Consumer offsets, description: Store how far a consumer has read.}
-  - {name: Consumer groups, description: Share an offset among several programs.}
+  - {name: Consumer groups, description: Share work among several programs and see their lag.}
+  - {name: Claims, description: Workers of a group take messages on a lease and acknowledge them.}
   - {name: Partitions, description: Each partition is one ordered log.}
   - {name: Durability, description: See what is at risk and what recovery has found.}
   - {name: Login, description: Start and end sessions. Put your own credentials into these examples.}
@@ -34,6 +35,143 @@ tags:
   - {name: System, description: Statistics and diagnostics of the server.}
   - {name: Cluster, description: Available only in a cluster.}
 paths:
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/claims:
+    post:
+      operationId: claimMessages
+      tags: [Claims]
+      summary: Claim messages
+      description: >-
+        Needs poll_messages. Takes messages of one partition on a lease: acknowledge them, or they come again. With
+        Accept: application/octet-stream, the body is one exact payload and the rest is in headers.
+      parameters:
+        - {name: max_messages, in: query, example: 10, description: "Default 1. More than 1000 counts as 1000.", schema: {type: integer, format: int32, minimum: 1}}
+        - {name: max_bytes, in: query, description: "Of the payloads, such as 1MiB; the first message is taken whatever its size. Default and most: 16MiB.", schema: {type: string}}
+        - {name: wait, in: query, example: 200ms, description: "How long to wait for a message, with its unit; at most 60s. Default 0.", schema: {type: string}}
+        - {name: lease, in: query, description: "1s to 1h. Default: the group's option.", schema: {type: string}}
+        - {name: partition_id, in: query, description: "Only this partition. Default: all, in turn.", schema: {type: integer, format: int64, minimum: 0, maximum: 4294967295}}
+        - {name: payload, in: query, description: base64 gives the exact bytes of every payload., schema: {type: string, enum: [base64]}}
+      responses:
+        "200":
+          description: The claim. The headers come only with application/octet-stream.
+          headers:
+            Keptlog-Claim-Id: {schema: {type: string}}
+            Keptlog-Lease-Ms: {schema: {type: integer, format: int64}}
+            Keptlog-Partition: {schema: {type: integer, format: int32}}
+            Keptlog-Offset: {schema: {type: integer, format: int64}}
+            Keptlog-Delivery-Count: {schema: {type: integer, format: int32}}
+            Keptlog-Key: {description: "Up to 1 KiB. A key that is not plain text comes in Keptlog-Key-Base64.", schema: {type: string}}
+            Keptlog-Content-Type: {description: The content type exactly as it was stored., schema: {type: string}}
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/Claim"}}
+            application/octet-stream: {schema: {type: string, format: binary}}
+        "204": {description: "There is nothing to claim, or the group is paused."}
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/claims/{claim_id}/ack:
+    post:
+      operationId: acknowledgeClaim
+      tags: [Claims]
+      summary: Acknowledge a claim
+      description: >-
+        Needs poll_messages, and the user who made the claim. A group with an order accepts only the first messages of each key or partition. It is safe to repeat.
+        In the example, replace the claim's id.
+      parameters:
+        - {name: claim_id, in: path, required: true, example: the-claim_id-of-a-claim, schema: {type: string}}
+      requestBody:
+        description: Optional, and JSON whatever its content type says.
+        content:
+          application/json:
+            schema:
+              type: object
+              example: {}
+              properties:
+                offsets: {type: array, maxItems: 1000, items: {type: integer, format: int64, minimum: 0}, description: Some of the claim's messages. Default all.}
+      responses:
+        "200":
+          description: The messages are acknowledged, as durably as the topic's consumer_offset_durability says.
+          content: {application/json: {schema: {$ref: "#/components/schemas/ClaimReceipt"}}}
+        "409":
+          description: "claim_expired: the claim has ended, or somebody else has its messages. ack_out_of_order: an earlier message of the key is not acknowledged. Nothing was changed."
+          content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/claims/{claim_id}/extend:
+    post:
+      operationId: extendClaim
+      tags: [Claims]
+      summary: Extend a claim's lease
+      description: >-
+        Needs poll_messages, and the user who made the claim. The new lease counts from now.
+        In the example, replace the claim's id.
+      parameters:
+        - {name: claim_id, in: path, required: true, example: the-claim_id-of-a-claim, schema: {type: string}}
+      requestBody:
+        description: Optional, and JSON whatever its content type says.
+        content:
+          application/json:
+            schema:
+              type: object
+              example: {"lease": "30s"}
+              properties:
+                lease: {type: string, description: "1s to 1h. Default: the claim's lease once more."}
+      responses:
+        "200":
+          description: The lease runs for lease_ms.
+          content: {application/json: {schema: {$ref: "#/components/schemas/ClaimReceipt"}}}
+        "409":
+          description: "claim_expired: the claim has ended, or somebody else has its messages. ack_out_of_order: an earlier message of the key is not acknowledged. Nothing was changed."
+          content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/claims/{claim_id}/release:
+    post:
+      operationId: releaseClaim
+      tags: [Claims]
+      summary: Give up a claim
+      description: >-
+        Needs poll_messages, and the user who made the claim. Later messages of the same key go back with the released ones, uncounted.
+        In the example, replace the claim's id.
+      parameters:
+        - {name: claim_id, in: path, required: true, example: the-claim_id-of-a-claim, schema: {type: string}}
+      requestBody:
+        description: Optional, and JSON whatever its content type says.
+        content:
+          application/json:
+            schema:
+              type: object
+              example: {"outcome": "retry", "delay": "5s", "reason": "the database is down"}
+              properties:
+                outcome: {type: string, enum: [retry, return, reject], description: "retry (default): counted, after the back-off. return: at once, not counted. reject: a dead letter now."}
+                offsets: {type: array, maxItems: 1000, items: {type: integer, format: int64, minimum: 0}, description: Some of the claim's messages. Default all.}
+                delay: {type: string, description: "The pause before the messages come again, with its unit; at most 30d."}
+                reason: {type: string, description: A dead letter keeps its first 255 bytes.}
+      responses:
+        "200":
+          description: The messages are released.
+          content: {application/json: {schema: {$ref: "#/components/schemas/ClaimReceipt"}}}
+        "409":
+          description: "claim_expired: the claim has ended, or somebody else has its messages. ack_out_of_order: an earlier message of the key is not acknowledged. Nothing was changed."
+          content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/blocked/{partition_id}/{offset}/retry:
+    post:
+      operationId: retryBlockedMessage
+      tags: [Claims]
+      summary: Deliver a blocked message again
+      description: >-
+        Needs manage_topic. Its count starts anew. In the example, replace partition and offset by one of the group's blocked_messages.
+      parameters:
+        - {name: offset, in: path, required: true, example: 0, schema: {type: integer, format: uint64, minimum: 0}}
+      responses:
+        "200":
+          description: The decision is stored as the topic's consumer_offset_durability says.
+          content: {application/json: {schema: {$ref: "#/components/schemas/ClaimReceipt"}}}
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/blocked/{partition_id}/{offset}/skip:
+    post:
+      operationId: skipBlockedMessage
+      tags: [Claims]
+      summary: Pass a blocked message
+      description: >-
+        Needs manage_topic. The group goes on without it. In the example, replace partition and offset by one of the group's blocked_messages.
+      parameters:
+        - {name: offset, in: path, required: true, example: 0, schema: {type: integer, format: uint64, minimum: 0}}
+      responses:
+        "200":
+          description: The decision is stored as the topic's consumer_offset_durability says.
+          content: {application/json: {schema: {$ref: "#/components/schemas/ClaimReceipt"}}}
   /streams/{stream_id}/topics/{topic_id}/events:
     get:
       operationId: readEvents
@@ -484,6 +622,28 @@ components:
         field: {type: [string, "null"], description: "The member or parameter that is wrong, or null."}
     OptionText: {type: [boolean, integer, string], example: 7 days, description: "A string, true, false or a whole number."}
     ConsumerId: {type: [integer, string], example: billing, description: "A number up to 4294967295, or a name."}
+    Claim:
+      type: object
+      required: [claim_id, partition_id, lease_ms, events, gaps]
+      properties:
+        claim_id: {type: string}
+        partition_id: {type: integer, format: int32}
+        lease_ms: {type: integer, format: int64}
+        events: {type: array, items: {$ref: "#/components/schemas/Event"}}
+        gaps: {type: array, items: {$ref: "#/components/schemas/EventGap"}}
+    ClaimReceipt:
+      type: object
+      required: [partition_id, messages, durability, stored_in, copies]
+      properties:
+        partition_id: {type: integer, format: int32}
+        messages: {type: integer, format: int32, description: How many messages the call was about.}
+        stored_offset: {type: [integer, "null"], format: int64, description: The group's last offset with no unfinished message before it.}
+        lease_ms: {type: integer, format: int64, description: Only after an extension.}
+        durability: {type: string, enum: [replicated, persisted]}
+        stored_in: {type: string, enum: [page_cache, stable_storage, ack_quorum]}
+        copies: {type: integer, format: int32}
+        ledger_id: {type: integer, format: int64, description: Only in a cluster.}
+        entry_id: {type: integer, format: int64, description: Only in a cluster.}
     EventPage:
       type: object
       required: [events]
@@ -511,6 +671,7 @@ components:
         data: {description: "The payload, if it is valid JSON and has a JSON content type."}
         text: {type: string, description: Any other payload in UTF-8.}
         base64: {type: string, format: byte, description: Any other payload.}
+        delivery_count: {type: integer, format: int32, description: "Only in a claim: how often the event was delivered, including this time."}
     EventValue:
       description: Text, or an object for bytes that are not UTF-8. At most 8192 bytes.
       oneOf:

@@ -33,6 +33,64 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples: [{labels: '{alertname="KeptlogNoSpace", instance="broker-1"}', value: 1}]
+  - name: KeptlogDiskNearlyFull
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_disk_free_bytes{job="keptlog", instance="broker-1"}', values: '16x20 14x40'}
+      - {series: 'keptlog_disk_size_bytes{job="keptlog", instance="broker-1"}', values: '100x60'}
+      - {series: 'keptlog_disk_free_bytes{job="keptlog", instance="broker-2"}', values: '50x60'}
+      - {series: 'keptlog_disk_size_bytes{job="keptlog", instance="broker-2"}', values: '100x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogDiskNearlyFull", instance="broker-1"}', value: 1}]
+  - name: KeptlogLagGrowing
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_consumer_lag_messages{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing"}', values: '5x20 5+100x40'}
+      - {series: 'keptlog_consumer_lag_seconds{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing"}', values: '1x20 1+60x40'}
+      - {series: 'keptlog_consumer_lag_messages{job="keptlog", instance="broker-2", stream="shop", topic="orders", group="billing"}', values: '0x60'}
+      - {series: 'keptlog_consumer_lag_seconds{job="keptlog", instance="broker-2", stream="shop", topic="orders", group="billing"}', values: '0x60'}
+      - {series: 'keptlog_consumer_lag_messages{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="catching-up"}', values: '9000-100x60'}
+      - {series: 'keptlog_consumer_lag_seconds{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="catching-up"}', values: '900x60'}
+      - {series: 'keptlog_consumer_lag_messages{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="busier"}', values: '0+1x60'}
+      - {series: 'keptlog_consumer_lag_seconds{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="busier"}', values: '1x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogLagGrowing", group="billing"}', value: 1}]
+  - name: KeptlogGroupPaused
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_group_paused{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing"}', values: '0x20 1x40'}
+      - {series: 'keptlog_group_paused{job="keptlog", instance="broker-2", stream="shop", topic="orders", group="billing"}', values: '0x20 1x40'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogGroupPaused", group="billing"}', value: 1}]
+  - name: KeptlogGroupBlocked
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_group_blocked_messages{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing"}', values: '0x10 1x2 0x6 2x40'}
+      - {series: 'keptlog_group_blocked_messages{job="keptlog", instance="broker-2", stream="shop", topic="orders", group="billing"}', values: '0x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogGroupBlocked", group="billing"}', value: 1}]
+  - name: KeptlogConsumerHoldsBackRetention
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_consumer_holds_back_retention{job="keptlog", instance="broker-1", stream="shop", topic="orders", consumer="audit"}', values: '0x20 1x40'}
+      - {series: 'keptlog_consumer_holds_back_retention{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing"}', values: '0x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, consumer) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogConsumerHoldsBackRetention", consumer="audit"}', value: 1}]
   - name: KeptlogAtRiskForLong
     interval: 1m
     input_series:

@@ -30,6 +30,7 @@ class DocumentedBlocksTest {
     private static final Map<String, String> RUN_WHOLE = Map.of(
             "README.md", "system/ReadmeTourIT",
             "docs/api.md", "system/DocumentedCommandsIT",
+            "docs/claims.md", "system/DocumentedCommandsIT",
             "docs/command-line.md", "system/DocumentedCommandsIT",
             "docs/live.md", "system/DocumentedCommandsIT",
             "docs/migration.md", "system/DocumentedCommandsIT",

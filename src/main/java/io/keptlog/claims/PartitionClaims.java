@@ -133,7 +133,10 @@ final class PartitionClaims {
     }
 
     <R> R call(ClaimCall<R> call, Deadline deadline) {
-        usedAtMillis = nowMillis();
+        // The metrics look at every group all the time, which must not keep an idle one's window in memory.
+        if (!(call instanceof ClaimCall.Inspect)) {
+            usedAtMillis = nowMillis();
+        }
         Object reply =
                 switch (call) {
                     case ClaimCall.Claim c -> claim(c, deadline);

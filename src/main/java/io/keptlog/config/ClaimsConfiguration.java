@@ -21,7 +21,7 @@ import org.springframework.context.annotation.Import;
 
 /** Groups that share work. Each store adds its own {@link io.keptlog.claims.ClaimRouter}. */
 @Configuration(proxyBeanMethods = false)
-@Import(ClaimService.class)
+@Import({ClaimService.class, GroupsConfiguration.class})
 class ClaimsConfiguration {
     private static final int HEAP_PART = 4;
 

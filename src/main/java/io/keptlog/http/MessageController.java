@@ -30,6 +30,7 @@ class MessageController implements MessageRequests {
     private final ProduceHandler produce;
     private final PollHandler poll;
     private final EventController events;
+    private final ClaimController claims;
     private final ProduceService messages;
     private final ResourceAccess resources;
     private final RequestInterceptor interceptor;
@@ -38,12 +39,14 @@ class MessageController implements MessageRequests {
             ProduceHandler produce,
             PollHandler poll,
             EventController events,
+            ClaimController claims,
             ProduceService messages,
             ResourceAccess resources,
             RequestInterceptor interceptor) {
         this.produce = produce;
         this.poll = poll;
         this.events = events;
+        this.claims = claims;
         this.messages = messages;
         this.resources = resources;
         this.interceptor = interceptor;
@@ -53,22 +56,32 @@ class MessageController implements MessageRequests {
     public void handle(boolean get, Route route, HttpServletRequest request, HttpServletResponse response)
             throws Exception {
         interceptor.preHandle(request, response, this);
-        if (route == Route.EVENTS) {
-            if (get) {
-                events.read(request, response);
-            } else {
-                events.send(request, response);
+        switch (route) {
+            case MESSAGES -> {
+                if (get) {
+                    poll(request, response);
+                } else {
+                    send(request, response);
+                }
             }
-        } else if (route == Route.DEFERRED_POLL) {
-            if (get) {
-                pollDeferred(request, response);
-            } else {
-                pollDeferredAndCommit(request, response);
+            case DEFERRED_POLL -> {
+                if (get) {
+                    pollDeferred(request, response);
+                } else {
+                    pollDeferredAndCommit(request, response);
+                }
             }
-        } else if (get) {
-            poll(request, response);
-        } else {
-            send(request, response);
+            case EVENTS -> {
+                if (get) {
+                    events.read(request, response);
+                } else {
+                    events.send(request, response);
+                }
+            }
+            case CLAIM -> claims.claim(request, response);
+            case ACK -> claims.acknowledge(request, response);
+            case EXTEND -> claims.extend(request, response);
+            case RELEASE -> claims.release(request, response);
         }
     }
 

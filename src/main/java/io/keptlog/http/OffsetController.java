@@ -3,6 +3,7 @@ package io.keptlog.http;
 
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.ErrorCode;
@@ -16,6 +17,9 @@ import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.RouteExtras;
 import io.keptlog.http.extras.Setting;
 import io.keptlog.service.CatalogService;
+import io.keptlog.service.ClaimService.GroupName;
+import io.keptlog.service.GroupService;
+import io.keptlog.service.LagService;
 import io.keptlog.service.OffsetService;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.Parameter;
@@ -52,9 +56,21 @@ class OffsetController {
 
     private final OffsetService offsets;
     private final CatalogService catalog;
+    private final GroupService groups;
+    private final LagService lags;
+    private final AccessControl access;
     private final ResourceAccess resources;
 
-    OffsetController(OffsetService offsets, CatalogService catalog, ResourceAccess resources) {
+    OffsetController(
+            OffsetService offsets,
+            CatalogService catalog,
+            GroupService groups,
+            LagService lags,
+            AccessControl access,
+            ResourceAccess resources) {
+        this.groups = groups;
+        this.lags = lags;
+        this.access = access;
         this.catalog = catalog;
         this.offsets = offsets;
         this.resources = resources;
@@ -62,8 +78,10 @@ class OffsetController {
 
     @Operation(
             summary = "Store an offset",
-            description = "Needs poll_messages. 204 means that the offset is stored as the topic's"
-                    + " consumer_offset_durability promises. A lower offset rewinds the consumer.")
+            description =
+                    "Needs poll_messages. 204 means that the offset is stored as the topic's"
+                            + " consumer_offset_durability promises. A lower offset rewinds the consumer."
+                            + " For a group, it ends the open claims of the partition, and needs manage_topic if the group has options.")
     @PutMapping("/consumer-offsets")
     @ResponseStatus(HttpStatus.NO_CONTENT)
     @ChecksExtras
@@ -111,8 +129,10 @@ class OffsetController {
 
     @Operation(
             summary = "Delete a stored offset",
-            description = "Needs poll_messages. 204 means that the deletion is as durable as the topic's"
-                    + " consumer_offset_durability promises.")
+            description =
+                    "Needs poll_messages. 204 means that the deletion is as durable as the topic's"
+                            + " consumer_offset_durability promises."
+                            + " For a group, it ends the open claims of the partition, and needs manage_topic if the group has options.")
     @DeleteMapping("/consumer-offsets/{consumer_id}")
     @ResponseStatus(HttpStatus.NO_CONTENT)
     @ChecksExtras
@@ -139,7 +159,12 @@ class OffsetController {
     @GetMapping("/consumers")
     ConsumersReply listConsumers(HttpServletRequest http) {
         Topic at = resources.topic(http, AccessControl::readTopic);
-        return ConsumersReply.of(offsets.list(at.stream(), at.topic()));
+        OffsetService.Positions positions = offsets.list(at.stream(), at.topic());
+        List<ConsumerKey> consumers = positions.positions().stream()
+                .map(OffsetService.Position::consumer)
+                .distinct()
+                .toList();
+        return ConsumersReply.of(positions, lags.of(at.stream(), at.topic(), consumers));
     }
 
     /** Also checks the caller's permission, and the request's extras. */
@@ -152,11 +177,17 @@ class OffsetController {
             @Nullable PartitionContext context) {
         Topic at = resources.topic(http, AccessControl::pollMessages);
         ConsumerKey.Kind kind = kind(consumerKind);
+        boolean changes = http.getMethod().equals("PUT") || http.getMethod().equals("DELETE");
+        if (changes && kind == ConsumerKey.Kind.CONSUMER_GROUP) {
+            groups.requireMayMove(
+                    new GroupName(at.stream(), at.topic(), consumer),
+                    access.caller().userId());
+        }
         RouteExtras.check(http, response, () -> {
             String where = http.getMethod().equals("PUT") ? "the member" : "the query parameter";
             var all = new ArrayList<>(
                     ConsumerExtras.of(where, partition, consumer, kind == ConsumerKey.Kind.CONSUMER_GROUP));
-            if (http.getMethod().equals("PUT") || http.getMethod().equals("DELETE")) {
+            if (changes) {
                 all.add(Setting.of(
                         "durability",
                         "The topic's option consumer_offset_durability decides how durable an offset is.",
@@ -222,7 +253,27 @@ class OffsetController {
     public record ConsumersReply(
             List<Consumer> consumers,
             @Schema(description = "Whether some are missing: there are more than 10,000, or it took too long.")
-                    boolean more) {
+                    boolean more,
+            @Schema(description = "The same consumers, each over all partitions.") List<Total> totals) {
+
+        @Schema(
+                name = "ConsumerLag",
+                description = "The lag of one consumer, also counting the partitions in which it has no offset.")
+        public record Total(
+                long consumerId,
+                @JsonInclude(JsonInclude.Include.NON_NULL) @Schema(example = "billing") @Nullable String consumerName,
+                @Schema(example = "consumer") String consumerKind,
+                int partitionsWithoutOffset,
+                @JsonUnwrapped GroupReplies.LagReply lag) {
+            static Total of(LagService.ConsumerLag one) {
+                return new Total(
+                        Integer.toUnsignedLong(one.consumer().id()),
+                        one.consumer().name(),
+                        WireValues.word(one.consumer().kind()),
+                        one.lag().partitionsWithoutOffset(),
+                        GroupReplies.LagReply.of(one.lag()));
+            }
+        }
 
         @Schema(name = "ConsumerPosition", description = "The position of one consumer in one partition.")
         public record Consumer(
@@ -252,9 +303,11 @@ class OffsetController {
             }
         }
 
-        public static ConsumersReply of(OffsetService.Positions positions) {
+        public static ConsumersReply of(OffsetService.Positions positions, List<LagService.ConsumerLag> totals) {
             return new ConsumersReply(
-                    positions.positions().stream().map(Consumer::of).toList(), positions.more());
+                    positions.positions().stream().map(Consumer::of).toList(),
+                    positions.more(),
+                    totals.stream().map(Total::of).toList());
         }
     }
 

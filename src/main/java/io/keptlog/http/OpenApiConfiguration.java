@@ -71,6 +71,7 @@ class OpenApiConfiguration {
             "getClusterMetadata",
             "getMetrics",
             "listOptions",
+            "listAllConsumerGroups",
             "logout");
 
     /** Operations that read or wait for storage, which can fail or time out with an unknown outcome. */
@@ -84,6 +85,13 @@ class OpenApiConfiguration {
             "pollDeferredAndCommit",
             "flushMessages",
             "flushPartition",
+            "claimMessages",
+            "acknowledgeClaim",
+            "extendClaim",
+            "releaseClaim",
+            "retryBlockedMessage",
+            "skipBlockedMessage",
+            "resetConsumerGroup",
             "storeConsumerOffset",
             "deleteConsumerOffset");
 

@@ -5,14 +5,17 @@ import io.keptlog.access.AccessControl;
 import io.keptlog.domain.PartitionContext;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues.U64;
+import io.keptlog.http.extras.Warnings;
 import io.keptlog.service.CatalogService;
 import io.keptlog.service.CatalogService.PartitionView;
+import io.keptlog.service.GroupService;
 import io.keptlog.service.RetentionService;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.Parameter;
 import io.swagger.v3.oas.annotations.media.Schema;
 import io.swagger.v3.oas.annotations.tags.Tag;
 import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
 import jakarta.validation.Valid;
 import jakarta.validation.constraints.NotNull;
 import org.springframework.http.HttpStatus;
@@ -32,9 +35,12 @@ import org.springframework.web.bind.annotation.RestController;
 class PartitionController {
     private final CatalogService catalog;
     private final RetentionService retention;
+    private final GroupService groups;
     private final ResourceAccess resources;
 
-    PartitionController(CatalogService catalog, RetentionService retention, ResourceAccess resources) {
+    PartitionController(
+            CatalogService catalog, RetentionService retention, GroupService groups, ResourceAccess resources) {
+        this.groups = groups;
         this.catalog = catalog;
         this.retention = retention;
         this.resources = resources;
@@ -45,9 +51,17 @@ class PartitionController {
             description = "Needs manage_topic. Keys are distributed over all partitions, so messages with the same key"
                     + " may go to a different partition afterwards.")
     @PostMapping
-    void createPartitions(HttpServletRequest http, @Valid @RequestBody CreatePartitions request) {
+    void createPartitions(
+            HttpServletRequest http, @Valid @RequestBody CreatePartitions request, HttpServletResponse response) {
         Topic at = resources.topic(http, AccessControl::manageTopic);
+        boolean ordered = groups.ordersByKey(at.stream(), at.topic());
         catalog.addPartitions(at.stream(), at.topic(), request.partitionsCount());
+        if (ordered) {
+            Warnings.add(
+                    response,
+                    "keys_moved",
+                    "A group of this topic orders by key. Keys now go to other partitions, so new messages of a key can overtake its unfinished ones.");
+        }
     }
 
     @Operation(

@@ -46,7 +46,7 @@ import org.springframework.web.HttpMediaTypeNotAcceptableException;
 @Component
 class PollHandler {
     /** A JSON poll ends with the message that reaches this many stored bytes. */
-    private static final long POLL_MAX_BYTES = 16L << 20;
+    static final long POLL_MAX_BYTES = 16L << 20;
 
     private static final int RAW_POLL_COUNT_MAX = 10_000;
     /** How long a poll can wait for messages: most proxies close a silent request after a minute. */

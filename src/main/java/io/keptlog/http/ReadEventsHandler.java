@@ -128,19 +128,24 @@ class ReadEventsHandler {
         try (Slice slice = events.one(at.stream(), at.topic(), partitionId, offset, visibility)) {
             var message = new RecordReader(slice.runs().getFirst());
             var unused = message.next();
-            String type = message.attributes().contentType();
-            // A page could load a script from here, whatever the other headers say.
-            boolean harmless = type != null
-                    && SENDABLE_TYPE.matcher(type).matches()
-                    && !type.toLowerCase(Locale.ROOT).contains("script");
-            response.setContentType(harmless ? type : MediaType.APPLICATION_OCTET_STREAM_VALUE);
-            response.setHeader(
-                    HttpHeaders.CONTENT_DISPOSITION,
-                    "attachment; filename=\"event-" + partitionId + "-" + offset + "\"");
-            response.setHeader("Content-Security-Policy", "sandbox; default-src 'none'");
-            response.setContentLength(message.payloadLength());
+            describeDownload(partitionId, message, response);
             writer.writePayload(message, response.getOutputStream());
         }
+    }
+
+    /** The headers of a reply that consists of this message's payload. */
+    static void describeDownload(long partitionId, RecordReader message, HttpServletResponse response) {
+        String type = message.attributes().contentType();
+        // A page could load a script from here, whatever the other headers say.
+        boolean harmless = type != null
+                && SENDABLE_TYPE.matcher(type).matches()
+                && !type.toLowerCase(Locale.ROOT).contains("script");
+        response.setContentType(harmless ? type : MediaType.APPLICATION_OCTET_STREAM_VALUE);
+        response.setHeader(
+                HttpHeaders.CONTENT_DISPOSITION,
+                "attachment; filename=\"event-" + partitionId + "-" + message.offset() + "\"");
+        response.setHeader("Content-Security-Policy", "sandbox; default-src 'none'");
+        response.setContentLength(message.payloadLength());
     }
 
     /** A browser that reconnects sends its first URL again, so the id of its last event takes precedence. */
@@ -196,7 +201,7 @@ class ReadEventsHandler {
                                 "wait"));
     }
 
-    private static boolean exactBytes(@Nullable String text) {
+    static boolean exactBytes(@Nullable String text) {
         if (text != null && !text.equalsIgnoreCase("base64")) {
             throw new KeptlogException(
                     ErrorCode.BAD_REQUEST,

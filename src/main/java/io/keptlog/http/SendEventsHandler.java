@@ -103,6 +103,12 @@ class SendEventsHandler {
                 throw Confirmations.listedIn(
                         lines == null ? failure : failure.with("stored_lines", lines), stored.receipts());
             }
+            if (batches.replaysDeadLetters()) {
+                Warnings.add(
+                        response,
+                        "dead_letters_replayed",
+                        "These events are dead letters from this topic, and every group of the topic gets them again. To repeat them for one group, claim them from the dead letter topic.");
+            }
             if (withoutKey > 0) {
                 Warnings.add(
                         response,

@@ -93,17 +93,20 @@ final class CatalogLookup {
         return latest;
     }
 
+    static @Nullable GroupEntry findGroup(TopicEntry topic, Identifier group) {
+        return switch (group) {
+            case Identifier.Numeric n -> n.value() > Integer.MAX_VALUE
+                    ? null
+                    : topic.groups().get((int) n.value());
+            case Identifier.Name name -> topic.groups().values().stream()
+                    .filter(g -> g.name().equals(name.value()))
+                    .findFirst()
+                    .orElse(null);
+        };
+    }
+
     static GroupEntry group(TopicEntry topic, Identifier group, Missing missing) {
-        GroupEntry found =
-                switch (group) {
-                    case Identifier.Numeric n -> n.value() > Integer.MAX_VALUE
-                            ? null
-                            : topic.groups().get((int) n.value());
-                    case Identifier.Name name -> topic.groups().values().stream()
-                            .filter(g -> g.name().equals(name.value()))
-                            .findFirst()
-                            .orElse(null);
-                };
+        GroupEntry found = findGroup(topic, group);
         if (found == null) {
             throw new KeptlogException(
                     missing == Missing.PLAIN

@@ -6,6 +6,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.IdempotencyWindow;
 import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.claims.DeadLetterHeaders;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.IdempotencyKey;
@@ -44,6 +45,7 @@ public final class EventBatches implements EventSink, AutoCloseable {
     private int attributesBytes;
     private int partition = NO_KEY;
     private boolean spansPartitions;
+    private boolean replaysDeadLetters;
     private long originMicros;
     private @Nullable IdempotencyKey idempotencyKey;
 
@@ -88,6 +90,7 @@ public final class EventBatches implements EventSink, AutoCloseable {
             requireOneKey(next, index);
             builder.attributes(next);
             attributes = next;
+            replaysDeadLetters |= DeadLetterHeaders.comeFrom(next, topic.name());
             attributesBytes = next.storedLength();
             partition = partitionOf(next.key());
         }
@@ -172,6 +175,11 @@ public final class EventBatches implements EventSink, AutoCloseable {
                 ofOnePartition.reset();
             }
         }
+    }
+
+    /** Whether some of the events are dead letters from this topic. */
+    public boolean replaysDeadLetters() {
+        return replaysDeadLetters;
     }
 
     /** Appends the events that are left. */

@@ -3,6 +3,7 @@ package io.keptlog.service;
 
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
+import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
@@ -15,6 +16,7 @@ import io.keptlog.domain.RecoveryReport.KeptReport;
 import io.keptlog.domain.ServiceObserver;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.service.CatalogLookup.Missing;
 import io.keptlog.service.SegmentAges.AgedSegment;
@@ -31,8 +33,13 @@ import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -40,7 +47,7 @@ import org.slf4j.LoggerFactory;
  * Deletes the oldest segments of partitions: in the background as the {@link RetentionPlan} of their topic says, and on request. In a cluster,
  * every broker runs the rounds for all topics.
  *
- * <p>A segment stays as long as a consumer that stores its offset has not read all of it; without stored offsets nothing protects it. A crash
+ * <p>A segment stays as long as a consumer that stores its offset has not read all of it; a group that claims counts in every partition. A crash
  * may bring back segments whose deletion was not recorded yet; the next round deletes them again.
  * Nothing is deleted while limits or offsets may be missing because of damage.
  */
@@ -62,6 +69,8 @@ public final class RetentionService implements AutoCloseable {
     private final Duration interval;
     private final PeriodicTask task;
     private final SegmentAges ages = new SegmentAges();
+    /** By incarnation. */
+    private volatile Map<Long, Long> dueEnds = Map.of();
     /** When each warning was last given. */
     private final Cache<Warning, Instant> warned =
             Caffeine.newBuilder().maximumSize(WARNINGS_MAX).build();
@@ -97,20 +106,23 @@ public final class RetentionService implements AutoCloseable {
     }
 
     public void round() {
+        Map<Long, Long> due = new HashMap<>();
         for (StreamEntry stream : catalog.state().streams().values()) {
             for (TopicEntry topic : stream.topics().values()) {
                 if (topic.options().hasRetention()) {
-                    applyLimits(topic);
+                    applyLimits(topic, due);
                 }
             }
         }
+        dueEnds = due;
     }
 
     /** A partition that is damaged or out of reach must not keep the others from being cleaned up. */
-    private void applyLimits(TopicEntry topic) {
+    private void applyLimits(TopicEntry topic, Map<Long, Long> due) {
         List<PartitionSpec> specs = topic.specs();
         List<RetentionPlan> plans = RetentionPlan.of(topic.options(), segmentsOf(specs));
         for (int i = 0; i < specs.size(); i++) {
+            due.put(specs.get(i).incarnation(), plans.get(i).dueEnd());
             try {
                 apply(specs.get(i), plans.get(i));
             } catch (KeptlogException e) {
@@ -205,7 +217,7 @@ public final class RetentionService implements AutoCloseable {
             return;
         }
         // Every consumer that stores offsets has read everything up to the lowest stored one.
-        ConsumerOffset slowest = offsets.list(log.spec()).stream()
+        ConsumerOffset slowest = readers(log)
                 .min(Comparator.comparingLong(ConsumerOffset::offset))
                 .orElse(null);
         // A cluster notices lost offsets when they are read, so this comes after that.
@@ -229,6 +241,29 @@ public final class RetentionService implements AutoCloseable {
                 Offsets.text(deleted.getFirst().baseOffset(), deleted.getLast().endOffset()),
                 bytes,
                 why);
+    }
+
+    /** The stored offsets. A group that claims also counts where it has none, as if it had read everything before its start. */
+    private Stream<ConsumerOffset> readers(PartitionLog log) {
+        List<ConsumerOffset> stored = offsets.list(log.spec());
+        Set<ConsumerKey> withOffset =
+                stored.stream().map(ConsumerOffset::consumer).collect(Collectors.toSet());
+        PartitionRef ref = log.spec().ref();
+        return Stream.concat(
+                stored.stream(),
+                Stream.ofNullable(catalog.state().findTopic(ref.streamId(), ref.topicId()))
+                        .flatMap(topic -> topic.groups().values().stream())
+                        .filter(group -> group.claimed() && !withOffset.contains(keyOf(group)))
+                        .map(group -> new ConsumerOffset(keyOf(group), PartitionLags.start(group.options(), log) - 1)));
+    }
+
+    private static ConsumerKey keyOf(GroupEntry group) {
+        return new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, group.id(), group.name());
+    }
+
+    /** Who has not read all messages before this offset holds back retention, as of the last round. */
+    long dueEnd(PartitionSpec partition) {
+        return dueEnds.getOrDefault(partition.incarnation(), 0L);
     }
 
     /** Throws if limits or offsets may be missing. */
@@ -268,13 +303,14 @@ public final class RetentionService implements AutoCloseable {
         LOG.warn(
                 "partition {}: retention cannot delete all messages up to offset {} ({}), because {} {} has stored"
                         + " offset {} and still needs the messages after it. If this consumer will not come back, delete"
-                        + " its stored offset",
+                        + " {}",
                 named(partition),
                 endOffset - 1,
                 why,
                 slowest.consumer().kind().name().toLowerCase(Locale.ROOT),
                 slowest.consumer().label(),
-                slowest.offset());
+                slowest.offset(),
+                slowest.consumer().kind() == ConsumerKey.Kind.CONSUMER_GROUP ? "the group" : "its stored offset");
     }
 
     /** For example {@code 0/1/2 (shop/orders)}. */

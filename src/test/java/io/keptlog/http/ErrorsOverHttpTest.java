@@ -8,6 +8,7 @@ import io.keptlog.http.edge.ErrorWriter;
 import io.keptlog.service.TokenService;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
+import io.keptlog.system.harness.WorkGroup;
 import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.List;
@@ -275,6 +276,18 @@ class ErrorsOverHttpTest {
             return root.post(groups, NAME, "g");
         });
         way(ErrorCode.INVALID_CONSUMER_GROUP_NAME, "name", () -> root.post(groups, NAME, ""));
+        way(ErrorCode.CLAIM_NOT_FOUND, "claim_id", () -> WorkGroup.create(root, topic, "")
+                .post("/claims/" + "A".repeat(32) + "/ack", ""));
+        way(ErrorCode.ACK_OUT_OF_ORDER, "offsets", () -> {
+            WorkGroup group = WorkGroup.create(root, root.newTopic(1), "").fill("a", "a");
+            return group.say(group.claim("max_messages=2"), "ack", "{'offsets': [1]}");
+        });
+        way(ErrorCode.CLAIM_EXPIRED, "claim_id", () -> {
+            WorkGroup group = WorkGroup.create(root, root.newTopic(1), "").fill("a");
+            Reply claim = group.claim("");
+            group.say(claim, "release", "").expect(200);
+            return group.say(claim, "extend", "");
+        });
         way(ErrorCode.CONSUMER_OFFSET_NOT_FOUND, "consumer_id", () -> root.delete(offsets + "/99"));
         way(ErrorCode.INVALID_OFFSET, "offset", () -> root.put(offsets, "{'offset': 1}"));
         way(ErrorCode.NOT_FOUND, "consumer_id", () -> root.get(offsets + "?consumer_id=99"));

@@ -28,14 +28,18 @@ class GroupControllerTest {
     void aGroupIsCreatedListedFoundAndDeleted() {
         Reply made = root.post(groups, "{'name': 'billing'}")
                 .expect(200)
-                .hasMembers("", "id", "name", "partitions_count", "members_count", "members")
                 .has("/id", 0)
                 .has("/partitions_count", 3)
                 .has("/members_count", 0)
                 .has("/members", List.of());
         assertThat(root.get(groups + "/billing").json()).isEqualTo(made.json());
         assertThat(root.get(groups + "/0").json()).isEqualTo(made.json());
-        root.get(groups).expect(200).hasMembers("/0", "id", "name", "partitions_count", "members_count");
+        root.get(groups)
+                .expect(200)
+                .has("/0/id", 0)
+                .has("/0/name", "billing")
+                .has("/0/partitions_count", 3)
+                .has("/0/members_count", 0);
         root.delete(groups + "/billing").expect(204);
         root.get(groups + "/billing").refused(404, 404, "not_found");
         root.get(groups + "/0").refused(404, 404, "not_found");

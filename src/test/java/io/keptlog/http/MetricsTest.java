@@ -45,9 +45,14 @@ class MetricsTest {
     @BeforeEach
     void awaitGauges() {
         topic = root.newTopic(1);
+        root.post(topic + "/consumer-groups", "{'name': 'g'}").expect(200);
         await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> {
             scraped = scrape();
-            assertThat(scraped).contains("keptlog_partition_at_risk_messages{", "http_server_requests_seconds");
+            assertThat(scraped)
+                    .contains(
+                            "keptlog_partition_at_risk_messages{",
+                            "keptlog_group_dead_letters{",
+                            "http_server_requests_seconds");
         });
     }
 

@@ -26,12 +26,26 @@ import tools.jackson.databind.node.ObjectNode;
  */
 @ServerTest
 class OpenApiExamplesTest {
-    /** Operations whose examples cannot succeed, because they need a secret or a real recovery report, and what their errors must say. */
+    /** Operations whose examples cannot succeed, because they need a secret, a claim or a real recovery report, and what their errors must say. */
     private static final Map<String, String> PLACEHOLDERS = Map.of(
-            "login", "Wrong username or password",
-            "loginWithPersonalAccessToken", "begins with kpt_",
-            "refreshToken", "Log in to get a new one",
-            "resolveRecoveryReport", "GET /recovery lists");
+            "login",
+            "Wrong username or password",
+            "loginWithPersonalAccessToken",
+            "begins with kpt_",
+            "refreshToken",
+            "Log in to get a new one",
+            "resolveRecoveryReport",
+            "GET /recovery lists",
+            "acknowledgeClaim",
+            "A claim id has",
+            "extendClaim",
+            "A claim id has",
+            "releaseClaim",
+            "A claim id has",
+            "retryBlockedMessage",
+            "not a dead letter",
+            "skipBlockedMessage",
+            "not a dead letter");
 
     /** These create the resources that the others need. */
     private static final List<String> FIRST = List.of(

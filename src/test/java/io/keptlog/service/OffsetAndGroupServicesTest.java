@@ -99,7 +99,9 @@ class OffsetAndGroupServicesTest {
     @Test
     void groupsAreCreatedListedAndFoundByIdAndName() {
         server.aTopic(3, Map.of());
-        assertThat(server.groups.create(id(0), id(0), "billing")).isEqualTo(new GroupView(0, "billing", 3));
+        assertThat(server.groups.create(id(0), id(0), "billing"))
+                .extracting(GroupView::id, GroupView::name)
+                .containsExactly(0, "billing");
         assertThat(server.groups.create(id(0), id(0), "audit").id()).isEqualTo(1);
         assertThat(server.groups.list(id(0), id(0))).extracting(GroupView::name).containsExactly("billing", "audit");
         assertThat(server.groups.get(id(0), id(0), new Identifier.Name("audit")).id())

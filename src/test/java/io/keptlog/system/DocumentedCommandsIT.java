@@ -96,6 +96,11 @@ class DocumentedCommandsIT {
     }
 
     @Test
+    void aWorkerOfThreeLinesGetsItsJobsAndARejectedOneBecomesADeadLetter() throws Exception {
+        assertThat(seen("docs/claims.md")).containsOnlyOnce("billing order 1");
+    }
+
+    @Test
     void aTopicMovesToAnotherPromiseAndAProxysClientFindsItsWay() throws Exception {
         assertThat(seen("docs/migration.md"))
                 .contains("\"stored_lines\":2")

@@ -3,13 +3,18 @@ package io.keptlog.http.codec;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import com.google.common.collect.Iterables;
+import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.RecordReader;
+import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.domain.message.Slice.RecordRun;
+import io.keptlog.service.ClaimService.Claimed;
 import io.keptlog.service.EventPage;
 import io.keptlog.service.EventPage.PartitionGap;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.util.List;
 
 /**
  * Writes a page of events ({@link EventJson}) as one object, as lines or as server-sent events. Thread-safe. All methods leave the page and the
@@ -34,6 +39,38 @@ public final class EventWriter {
                 json.gap(page.gaps().get(i));
             }
             buffer.put("],\"cursor\":\"" + page.cursor() + "\"}");
+            buffer.finish();
+        }
+    }
+
+    /** The reply to a claim. Its gaps include claimed messages that are gone by now. */
+    public void writeClaim(Claimed claimed, boolean exactBytes, OutputStream out) throws IOException {
+        Grant grant = claimed.grant();
+        try (var buffer = new ReplyBuffer(pool, out)) {
+            var json = new EventJson(buffer, pool, exactBytes);
+            buffer.put("{\"claim_id\":\"" + claimed.claimId() + "\",\"partition_id\":" + claimed.partitionId()
+                    + ",\"lease_ms\":" + grant.leaseMillis() + ",\"events\":[");
+            boolean[] any = {false};
+            List<Gap> missing = claimed.messages().forEach((index, message) -> {
+                buffer.put(any[0] ? "," : "");
+                any[0] = true;
+                json.open(claimed.partitionId(), message);
+                buffer.put(",\"delivery_count\":");
+                buffer.number(grant.deliveries()[index]);
+                buffer.put('}');
+            });
+            buffer.put("],\"gaps\":[");
+            String separator = "";
+            for (Gap gap : Iterables.concat(grant.gaps(), missing)) {
+                buffer.put(separator);
+                json.gap(new PartitionGap(
+                        claimed.partitionId(),
+                        gap.fromOffset(),
+                        gap.toOffset(),
+                        gap.reason().wireName()));
+                separator = ",";
+            }
+            buffer.put("]}");
             buffer.finish();
         }
     }

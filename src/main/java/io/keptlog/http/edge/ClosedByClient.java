@@ -14,7 +14,7 @@ import org.springframework.boot.web.server.WebServerFactoryCustomizer;
 import org.springframework.stereotype.Component;
 
 /**
- * Lets a poll that would store an offset find out whether its client has hung up during the wait. The servlet API cannot tell, and the first
+ * Lets a claim, or a poll that would store an offset, find out whether its client has hung up during the wait. The servlet API cannot tell, and the first
  * write to such a connection succeeds.
  */
 public final class ClosedByClient extends ValveBase {
@@ -24,7 +24,7 @@ public final class ClosedByClient extends ValveBase {
         super(true);
     }
 
-    /** Does not wait. False for requests without {@code auto_commit}. Call it on the request's thread. */
+    /** Does not wait. False for all other requests. Call it on the request's thread. */
     public static boolean test(HttpServletRequest request) {
         return request.getAttribute(ATTRIBUTE) instanceof BooleanSupplier closed && closed.getAsBoolean();
     }
@@ -32,7 +32,9 @@ public final class ClosedByClient extends ValveBase {
     @Override
     public void invoke(Request request, Response response) throws IOException, ServletException {
         String query = request.getQueryString();
-        if (query != null && query.contains("auto_commit=true")) {
+        if (query != null
+                && (query.contains("auto_commit=true")
+                        || request.getRequestURI().endsWith("/claims"))) {
             request.setAttribute(ATTRIBUTE, (BooleanSupplier) () -> isClosed(request.getCoyoteRequest()));
         }
         getNext().invoke(request, response);
@@ -40,7 +42,8 @@ public final class ClosedByClient extends ValveBase {
 
     /** Tomcat reports the end of the input as one available byte, each time. It reports the bytes of a pipelined request only once. */
     private static boolean isClosed(org.apache.coyote.Request request) {
-        if (request.getContentLengthLong() > 0 || request.getHeader("Transfer-Encoding") != null) {
+        boolean hasBody = request.getContentLengthLong() > 0 || request.getHeader("Transfer-Encoding") != null;
+        if (hasBody && !request.isFinished()) {
             return false;
         }
         request.action(ActionCode.AVAILABLE, true);

@@ -11,6 +11,7 @@ import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
 import java.util.Map;
 import org.springframework.http.HttpHeaders;
 import org.springframework.security.core.context.SecurityContextHolder;
@@ -19,7 +20,7 @@ import org.springframework.web.servlet.HandlerMapping;
 import org.springframework.web.util.UriUtils;
 
 /**
- * Takes produce and poll, which are nearly all requests, straight to their controller. It runs before all other filters and applies the same
+ * Takes produce, poll and claims, which are nearly all requests, straight to their controller. It runs before all other filters and applies the same
  * checks in the same order: the path, the origin, the caller, and whether there is room. What it leaves out is what Spring adds around them
  * (docs/performance.md). All other requests, and paths that the firewall refuses, go on to the other filters.
  */
@@ -55,7 +56,13 @@ final class MessageFilter extends HttpFilter {
             throws ServletException, IOException {
         String path = request.getRequestURI();
         boolean get = request.getMethod().equals("GET");
-        Route route = get || request.getMethod().equals("POST") ? Route.of(path) : null;
+        boolean post = request.getMethod().equals("POST");
+        Route route = get || post ? Route.of(path) : null;
+        String[] claim = null;
+        if (route == null && post && topicEnd(path) > 0) {
+            claim = path.substring(topicEnd(path) + 1).split("/", -1);
+            route = Route.ofClaim(claim);
+        }
         if (route == null || isRefused(request)) {
             chain.doFilter(request, response);
             return;
@@ -63,7 +70,9 @@ final class MessageFilter extends HttpFilter {
         long startNanos = System.nanoTime();
         Throwable failure = null;
         try {
-            request.setAttribute(HandlerMapping.URI_TEMPLATE_VARIABLES_ATTRIBUTE, variables(path));
+            request.setAttribute(
+                    HandlerMapping.URI_TEMPLATE_VARIABLES_ATTRIBUTE,
+                    claim == null ? variables(path) : variables(path, claim));
             if (origins.allow(request, response)) {
                 SecurityConfiguration.HEADERS.writeHeaders(request, response);
                 authenticated(get, route, request, response);
@@ -146,6 +155,15 @@ final class MessageFilter extends HttpFilter {
         return Map.of(
                 "stream_id", decoded(path.substring(STREAMS.length(), streamEnd)),
                 "topic_id", decoded(path.substring(streamEnd + TOPICS.length(), topicEnd(path))));
+    }
+
+    private static Map<String, String> variables(String path, String[] claim) {
+        var variables = new HashMap<>(variables(path));
+        variables.put("group_id", decoded(claim[1]));
+        if (claim.length > 3) {
+            variables.put("claim_id", decoded(claim[3]));
+        }
+        return variables;
     }
 
     private static String decoded(String segment) {

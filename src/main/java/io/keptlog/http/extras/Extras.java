@@ -7,6 +7,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.Enumeration;
 import java.util.List;
@@ -107,6 +108,29 @@ public final class Extras {
                     shown(name),
                     meant != null ? meant.advice() : "Allowed: " + (allowed.isEmpty() ? "none" : allowed) + ".");
         });
+    }
+
+    /**
+     * Refuses every member of a body that the route does not read.
+     *
+     * @param elsewhere what the sender may have meant instead, such as query parameters
+     * @throws KeptlogException INVALID_COMMAND
+     */
+    public static void refuseMembers(Collection<String> names, List<String> known, List<Setting> elsewhere) {
+        for (String name : names) {
+            if (!known.contains(name)) {
+                Setting meant = Setting.meant(
+                        name,
+                        Stream.concat(known.stream().map(k -> unknownEffect(k, "member")), elsewhere.stream())
+                                .toList());
+                throw refusal(
+                        "member",
+                        shown(name),
+                        meant != null
+                                ? meant.advice()
+                                : "Allowed: " + (known.isEmpty() ? "none" : String.join(", ", known)) + ".");
+            }
+        }
     }
 
     private static Setting unknownEffect(String name, String kind) {

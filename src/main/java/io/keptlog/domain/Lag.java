@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.domain;
+
+/**
+ * How far a consumer or a group is behind, in one partition or in several. All counts but the first two are 0 unless it is a group that claims.
+ *
+ * @param messages that can be read and that it has not finished
+ * @param partitionsWithoutOffset there it is counted from where it would start
+ * @param oldestAgeMillis since the append of the oldest of these messages
+ * @param holdsBackRetention whether messages that are due for deletion are kept for it
+ * @param complete false if a partition could not be asked in time, so that the other values may be too low
+ */
+public record Lag(
+        long messages,
+        int partitionsWithoutOffset,
+        long oldestAgeMillis,
+        long openClaims,
+        long claimed,
+        long retrying,
+        long deadLetters,
+        long lost,
+        long blocked,
+        boolean holdsBackRetention,
+        boolean complete) {
+    public static final Lag NONE = new Lag(0, 0, 0, 0, 0, 0, 0, 0, 0, false, true);
+    public static final Lag UNKNOWN = new Lag(0, 0, 0, 0, 0, 0, 0, 0, 0, false, false);
+
+    private static final double MILLIS_PER_SECOND = 1_000;
+
+    public Lag plus(Lag other) {
+        return new Lag(
+                messages + other.messages,
+                partitionsWithoutOffset + other.partitionsWithoutOffset,
+                Math.max(oldestAgeMillis, other.oldestAgeMillis),
+                openClaims + other.openClaims,
+                claimed + other.claimed,
+                retrying + other.retrying,
+                deadLetters + other.deadLetters,
+                lost + other.lost,
+                blocked + other.blocked,
+                holdsBackRetention || other.holdsBackRetention,
+                complete && other.complete);
+    }
+
+    public double seconds() {
+        return oldestAgeMillis / MILLIS_PER_SECOND;
+    }
+}

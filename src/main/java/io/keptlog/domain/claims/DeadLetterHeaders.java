@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.domain.claims;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.keptlog.domain.claims.Progress.DeadLetter;
+import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.domain.message.EventAttributes.Header;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+
+/** The headers by which a dead letter tells where it comes from, and why. */
+public final class DeadLetterHeaders {
+    private static final String TOPIC = "keptlog-origin-topic";
+
+    private DeadLetterHeaders() {}
+
+    /**
+     * The attributes of the copy. The headers of an earlier move are replaced.
+     *
+     * @throws io.keptlog.domain.KeptlogException TOO_BIG_USER_HEADERS
+     */
+    public static EventAttributes added(
+            EventAttributes original, String topic, String group, int partitionId, DeadLetter letter) {
+        List<Header> own = List.of(
+                header(TOPIC, topic),
+                header("keptlog-origin-group", group),
+                header("keptlog-origin-partition", Integer.toString(partitionId)),
+                header("keptlog-origin-offset", Long.toString(letter.offset())),
+                header("keptlog-delivery-count", Integer.toString(letter.deliveries())),
+                header("keptlog-reason", letter.reason()));
+        var headers = new ArrayList<>(original.headers());
+        headers.removeIf(old -> own.stream().anyMatch(added -> Arrays.equals(added.name(), old.name())));
+        headers.addAll(own);
+        return new EventAttributes(original.key(), original.contentType(), headers);
+    }
+
+    /** Whether these are the attributes of a dead letter from a topic of this name. */
+    public static boolean comeFrom(EventAttributes attributes, String topic) {
+        if (attributes.headers().isEmpty()) {
+            return false;
+        }
+        Header origin = header(TOPIC, topic);
+        return attributes.headers().stream()
+                .anyMatch(
+                        one -> Arrays.equals(one.name(), origin.name()) && Arrays.equals(one.value(), origin.value()));
+    }
+
+    private static Header header(String name, String value) {
+        return new Header(name.getBytes(UTF_8), value.getBytes(UTF_8));
+    }
+}

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.extras;
+
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import jakarta.servlet.http.HttpServletRequest;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.function.Supplier;
+import org.springframework.http.converter.HttpMessageNotReadableException;
+import org.springframework.http.server.ServletServerHttpRequest;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/** Reads a small body as a JSON object, whatever its content type says, and refuses unknown members. No body is the same as an empty object. */
+public final class StrictBody {
+    private StrictBody() {}
+
+    /**
+     * Call this before asking for any parameter: Tomcat would take what {@code curl -d} sends for a form.
+     *
+     * @param elsewhere as for {@link Extras#refuseMembers}
+     */
+    public static <T> T read(
+            HttpServletRequest request,
+            JsonMapper mapper,
+            Class<T> type,
+            List<String> members,
+            Supplier<List<Setting>> elsewhere)
+            throws IOException {
+        JsonNode object = object(request, mapper, members, elsewhere);
+        try {
+            return mapper.treeToValue(object, type);
+        } catch (JacksonException e) {
+            throw unreadable(e, request);
+        }
+    }
+
+    /** The same, for a route that reads the members itself, or has none. */
+    public static JsonNode object(
+            HttpServletRequest request, JsonMapper mapper, List<String> members, Supplier<List<Setting>> elsewhere)
+            throws IOException {
+        var in = request.getInputStream();
+        byte[] bytes = request.getContentLengthLong() == 0 ? new byte[0] : in.readAllBytes();
+        JsonNode body;
+        try {
+            body = bytes.length == 0 ? mapper.missingNode() : mapper.readTree(text(bytes));
+        } catch (JacksonException e) {
+            throw unreadable(e, request);
+        }
+        if (body.isMissingNode() || body.isNull()) {
+            return mapper.createObjectNode();
+        }
+        if (!body.isObject()) {
+            throw new KeptlogException(ErrorCode.INVALID_FORMAT, "The body must be a JSON object.");
+        }
+        if (!members.containsAll(body.propertyNames())) {
+            Extras.refuseMembers(body.propertyNames(), members, elsewhere.get());
+        }
+        return body;
+    }
+
+    private static String text(byte[] bytes) {
+        try {
+            String text = StandardCharsets.UTF_8
+                    .newDecoder()
+                    .decode(ByteBuffer.wrap(bytes))
+                    .toString();
+            return text.startsWith("\uFEFF") ? text.substring(1) : text;
+        } catch (CharacterCodingException e) {
+            throw new KeptlogException(ErrorCode.INVALID_FORMAT, "The body is not valid UTF-8.");
+        }
+    }
+
+    /** As Spring reports it, so that the client gets the same explanation as from other routes. */
+    private static HttpMessageNotReadableException unreadable(JacksonException cause, HttpServletRequest request) {
+        return new HttpMessageNotReadableException(
+                "The body cannot be read.", cause, new ServletServerHttpRequest(request));
+    }
+}

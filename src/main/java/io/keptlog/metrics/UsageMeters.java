@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.metrics;
+
+import io.keptlog.domain.Usage;
+import io.micrometer.core.instrument.Counter;
+import io.micrometer.core.instrument.Gauge;
+import io.micrometer.core.instrument.Meter;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.Tags;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.function.ToDoubleFunction;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** Size and rate of topics, lag of their consumers, and space on the disk, as they were last counted. Only one thread may call the methods. */
+public final class UsageMeters {
+    private final MeterRegistry registry;
+    private final Family<Usage.Topic> topics = new Family<>(one -> tags(one.stream(), one.topic()), this::ofTopic);
+    /** The label that does not apply is empty, which Prometheus treats as absent. */
+    private final Family<Usage.Consumer> consumers = new Family<>(
+            one -> tags(one.stream(), one.topic())
+                    .and("group", one.group() ? one.name() : "", "consumer", one.group() ? "" : one.name()),
+            this::ofConsumer);
+
+    private final Family<Usage.Consumer> groups =
+            new Family<>(one -> tags(one.stream(), one.topic()).and("group", one.name()), this::ofGroup);
+    private final Family<Disk> disk = new Family<>(one -> Tags.empty(), this::ofDisk);
+
+    private record Disk(long freeBytes, long sizeBytes) {}
+
+    public UsageMeters(MeterRegistry registry) {
+        this.registry = registry;
+    }
+
+    public void show(Usage usage) {
+        topics.show(usage.topics());
+        usage.topics().forEach(one -> appended(tags(one.stream(), one.topic())).increment((double) one.appended()));
+        consumers.show(usage.consumers());
+        groups.show(usage.consumers().stream().filter(Usage.Consumer::group).toList());
+    }
+
+    public void showDisk(long freeBytes, long sizeBytes) {
+        disk.show(List.of(new Disk(freeBytes, sizeBytes)));
+    }
+
+    private static Tags tags(String stream, String topic) {
+        return Tags.of("stream", stream, "topic", topic);
+    }
+
+    private Counter appended(Tags tags) {
+        return Counter.builder("keptlog.topic.appended.messages")
+                .description("Messages appended to a topic")
+                .tags(tags)
+                .register(registry);
+    }
+
+    private List<Meter> ofTopic(Tags tags, AtomicReference<Usage.Topic> value) {
+        return List.of(
+                gauge(
+                        "keptlog.topic.size",
+                        "bytes",
+                        "Stored bytes of a topic, without copies",
+                        tags,
+                        value,
+                        Usage.Topic::sizeBytes),
+                gauge(
+                        "keptlog.topic.messages",
+                        null,
+                        "Messages that a topic keeps",
+                        tags,
+                        value,
+                        Usage.Topic::messages),
+                appended(tags));
+    }
+
+    private List<Meter> ofConsumer(Tags tags, AtomicReference<Usage.Consumer> value) {
+        return List.of(
+                gauge(
+                        "keptlog.consumer.lag.messages",
+                        null,
+                        "Messages that a consumer or group has not finished",
+                        tags,
+                        value,
+                        one -> one.lag().messages()),
+                gauge(
+                        "keptlog.consumer.lag",
+                        "seconds",
+                        "Age of the oldest message that a consumer or group has not finished",
+                        tags,
+                        value,
+                        one -> one.lag().seconds()),
+                gauge(
+                        "keptlog.consumer.holds.back.retention",
+                        null,
+                        "1 while messages that are due for deletion are kept for a consumer or group",
+                        tags,
+                        value,
+                        one -> one.lag().holdsBackRetention() ? 1 : 0));
+    }
+
+    private List<Meter> ofGroup(Tags tags, AtomicReference<Usage.Consumer> value) {
+        return List.of(
+                gauge(
+                        "keptlog.group.paused",
+                        null,
+                        "1 while a group is paused",
+                        tags,
+                        value,
+                        one -> one.paused() ? 1 : 0),
+                gauge("keptlog.group.open.claims", null, "Claims whose lease runs", tags, value, one -> one.lag()
+                        .openClaims()),
+                gauge(
+                        "keptlog.group.retrying.messages",
+                        null,
+                        "Messages that have failed and will come again",
+                        tags,
+                        value,
+                        one -> one.lag().retrying()),
+                gauge(
+                        "keptlog.group.blocked.messages",
+                        null,
+                        "Dead letters that are still in their partition",
+                        tags,
+                        value,
+                        one -> one.lag().blocked()),
+                gauge(
+                        "keptlog.group.dead.letters",
+                        null,
+                        "Dead letters since the group was last reset",
+                        tags,
+                        value,
+                        one -> one.lag().deadLetters()));
+    }
+
+    private List<Meter> ofDisk(Tags tags, AtomicReference<Disk> value) {
+        return List.of(
+                gauge(
+                        "keptlog.disk.free",
+                        "bytes",
+                        "Space that the server can still use on the disk of its data directory",
+                        tags,
+                        value,
+                        Disk::freeBytes),
+                gauge(
+                        "keptlog.disk.size",
+                        "bytes",
+                        "Size of the disk of the data directory",
+                        tags,
+                        value,
+                        Disk::sizeBytes));
+    }
+
+    private <T> Gauge gauge(
+            String name,
+            @Nullable String unit,
+            String description,
+            Tags tags,
+            AtomicReference<T> value,
+            ToDoubleFunction<T> read) {
+        return Gauge.builder(name, value, held -> read.applyAsDouble(held.get()))
+                .baseUnit(unit)
+                .description(description)
+                .tags(tags)
+                .register(registry);
+    }
+
+    /** The meters of all things of one kind. They stay registered while their thing exists, so that no scrape misses them. */
+    private final class Family<T> {
+        private record Series<T>(AtomicReference<T> value, List<Meter> meters) {}
+
+        private final Function<T, Tags> tags;
+        private final BiFunction<Tags, AtomicReference<T>, List<Meter>> register;
+        private final Map<Tags, Series<T>> shown = new HashMap<>();
+
+        Family(Function<T, Tags> tags, BiFunction<Tags, AtomicReference<T>, List<Meter>> register) {
+            this.tags = tags;
+            this.register = register;
+        }
+
+        void show(List<T> things) {
+            Map<Tags, T> present =
+                    things.stream().collect(Collectors.toMap(tags, Function.identity(), (first, second) -> first));
+            shown.entrySet().removeIf(series -> {
+                boolean gone = !present.containsKey(series.getKey());
+                if (gone) {
+                    series.getValue().meters.forEach(registry::remove);
+                }
+                return gone;
+            });
+            present.forEach((key, thing) -> shown.computeIfAbsent(key, absent -> {
+                        var value = new AtomicReference<>(thing);
+                        return new Series<>(value, register.apply(key, value));
+                    })
+                    .value
+                    .set(thing));
+        }
+    }
+}

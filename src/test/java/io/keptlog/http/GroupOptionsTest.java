@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.Reply;
+import io.keptlog.system.harness.WorkGroup;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.springframework.beans.factory.annotation.Autowired;
+
+/** The options of a group, who may change them, and its reset. */
+@ServerTest
+class GroupOptionsTest {
+    @Autowired
+    Client root;
+
+    private Client userWith(String permission) {
+        return root.login(root.newUser("{'global': {'" + permission + "': true}}"), "a word");
+    }
+
+    @Test
+    void optionsAreShownWithTheirDefaultsChangedOneByOneAndReset() {
+        WorkGroup group =
+                WorkGroup.create(root, root.newTopic(1), "'lease': '90 seconds', 'max_deliveries': 3, 'order': 'NONE'");
+        group.set("'paused': true, 'backoff': '10m', 'delay': 0").expect(204);
+        assertThat(group.get().at("/options").properties())
+                .map(option ->
+                        option.getKey() + "=" + option.getValue().path("value").asString())
+                .containsExactly(
+                        "order=none",
+                        "start=first",
+                        "lease=90s",
+                        "backoff=10m",
+                        "backoff_max=10m",
+                        "max_deliveries=3",
+                        "dead_letter_topic=",
+                        "on_dead_letter=block",
+                        "delay=0s",
+                        "paused=true",
+                        "pause_after=100");
+        root.put(group.path(), "{'options': {'lease': null}, 'reset': ['backoff']}")
+                .expect(204);
+        group.get()
+                .has("/options/lease/value", "30s")
+                .has("/options/lease/explicit", false)
+                .has("/options/backoff_max/value", "5m")
+                .has("/options/max_deliveries/explicit", true);
+    }
+
+    @Test
+    void aBadOptionIsNamedAndNothingChanges() {
+        WorkGroup group = WorkGroup.create(root, root.newTopic(1), "'backoff_max': '1m'");
+        Reply before = group.get();
+        for (String option : List.of(
+                "'leese': '5s'",
+                "'lease': 30",
+                "'lease': '2h'",
+                "'order': 'fifo'",
+                "'start': 'last'",
+                "'start': '2999-01-01T00:00:00Z'",
+                "'start': '2020-01-01T00:00:00'",
+                "'max_deliveries': 0",
+                "'max_deliveries': 10001",
+                "'backoff': '2m'",
+                "'delay': '100000y'",
+                "'paused': 'maybe'",
+                "'on_dead_letter': 'drop'",
+                "'dead_letter_topic': 'absent'")) {
+            group.set("'pause_after': 7, " + option)
+                    .refused(400)
+                    .has("/field", option.substring(1, option.indexOf('\'', 1)));
+        }
+        assertThat(root.put(group.path(), "{'paused': true}").refused(400).text("/reason"))
+                .contains("inside the member 'options'");
+        root.put(group.path(), "{}").refused(400);
+        assertThat(group.get().json()).isEqualTo(before.json());
+        for (String rest : List.of("'lease': '5s'", "'options': {'leese': '5s'}", "'option': {'lease': '5s'}")) {
+            root.post(group.topic() + "/consumer-groups", "{'name': 'other', " + rest + "}")
+                    .refused(400);
+        }
+        assertThat(root.get(group.topic() + "/consumer-groups").json()).hasSize(1);
+    }
+
+    @Test
+    void theFirstClaimFixesTheOrderAndFromThenOnNewPartitionsWarn() {
+        WorkGroup group = WorkGroup.create(root, root.newTopic(1), "'order': 'none'");
+        group.set("'order': 'key'").expect(204);
+        String partitions = group.topic() + "/partitions";
+        assertThat(root.post(partitions, "{'partitions_count': 1}")
+                        .expect(200)
+                        .headers()
+                        .allValues("Keptlog-Warning"))
+                .isEmpty();
+        group.claim("").expect(204);
+        group.set("'order': 'partition'").refused(400, 4103, "option_not_updatable");
+        group.set("'order': 'key'").expect(204);
+        assertThat(root.post(partitions, "{'partitions_count': 1}").header("Keptlog-Warning"))
+                .startsWith("keys_moved");
+    }
+
+    @Test
+    void aGroupStartsWhereItsOptionSaysAndAResetMovesItAndEndsItsClaims() {
+        String topic = root.newTopic(2);
+        root.produce(topic, 0, "old");
+        root.produce(topic, 1, "old");
+        WorkGroup group = WorkGroup.create(root, topic, "'start': 'now'");
+        String start = group.get().has("/lag_messages", 0).text("/options/start/value");
+        root.produce(topic, 1, "new");
+        Reply claim = group.claim("max_messages=9").has("/events/0/text", "new");
+
+        group.post("/reset", "{'to': 'first'}").expect(204);
+        group.say(claim, "ack", "").refused(409, 409, "claim_expired");
+        group.get().has("/lag_messages", 3).has("/open_claims", 0);
+        assertThat(WorkGroup.offsets(group.claim("partition_id=1&max_messages=9")))
+                .containsExactly(0L, 1L);
+
+        group.post("/reset", "{'to': '" + start + "'}").expect(204);
+        group.claim("max_messages=9").has("/events/0/text", "new");
+        group.post("/reset", "{'to': 'now'}").expect(204);
+        group.claim("").expect(204);
+        group.post("/reset", "").refused(400);
+        group.get().has("/lag_messages", 0);
+    }
+
+    @Test
+    void onlyAManagerSetsOptionsOrMovesAGroupThatHasSome() {
+        String topic = root.newTopic(1);
+        Client reader = userWith("read_topics");
+        reader.post(topic + "/consumer-groups", "{'name': 'g', 'options': {'lease': '5s'}}")
+                .refused(403, 41, "unauthorized");
+        WorkGroup managed = WorkGroup.create(root, topic, "'lease': '5s'").fill("a");
+        WorkGroup plain = WorkGroup.create(reader, topic, "");
+        plain.set("'paused': true").refused(403, 41, "unauthorized");
+        plain.post("/blocked/0/0/skip", "").refused(403, 41, "unauthorized");
+        managed.as(userWith("send_messages")).claim("").refused(403, 41, "unauthorized");
+        managed.as(userWith("poll_messages")).claim("").expect(200);
+
+        assertThat(moves(managed.as(reader))).containsOnly(403);
+        assertThat(moves(plain)).containsOnly(204);
+        assertThat(moves(managed.as(userWith("manage_topics")))).containsOnly(204);
+    }
+
+    private static List<Integer> moves(WorkGroup group) {
+        String offsets = group.topic() + "/consumer-offsets";
+        return List.of(
+                group.user()
+                        .put(
+                                offsets,
+                                "{'consumer_id': '%s', 'consumer_kind': 'consumer_group', 'offset': 0}",
+                                group.name())
+                        .status(),
+                group.user()
+                        .delete(offsets + "/" + group.name() + "?consumer_kind=consumer_group")
+                        .status(),
+                group.post("/reset", "{'to': 'now'}").status(),
+                group.user().delete(group.path()).status());
+    }
+}
