@@ -4921,7 +4921,7 @@ components:
         lag:
           type: integer
           format: uint64
-          description: Visible messages after the stored offset.
+          description: Readable messages after the stored offset.
           minimum: 0
         partition_id:
           type: integer

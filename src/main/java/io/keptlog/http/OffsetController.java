@@ -290,7 +290,7 @@ class OffsetController {
                 U64 storedOffset,
                 @Schema(description = "Offset of the newest visible message, or 0 when there is none.")
                         U64 currentOffset,
-                @Schema(description = "Visible messages after the stored offset.") U64 lag) {
+                @Schema(description = "Readable messages after the stored offset.") U64 lag) {
             static Consumer of(OffsetService.Position position) {
                 return new Consumer(
                         Integer.toUnsignedLong(position.consumer().id()),
