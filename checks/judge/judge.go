@@ -18,6 +18,7 @@ import (
 type operation struct {
 	Client string `json:"client"`
 	// "append", "poll", "end" (how many messages there are), "store" and "stored" (a consumer's offset).
+	// For the messages of a group: "claim", "release", "ack" and "dead" (they became dead letters).
 	Kind      string `json:"kind"`
 	Partition string `json:"partition"`
 	Call      int64  `json:"call"`
@@ -28,6 +29,9 @@ type operation struct {
 	Messages []string `json:"messages,omitempty"`
 	// Where the messages are, how many there are, or what was stored. -1: the answer did not say, or nothing is stored.
 	Offset int64 `json:"offset"`
+	// The id of a claim, and the nanoseconds of its lease.
+	Claim string `json:"claim,omitempty"`
+	Lease int64  `json:"lease,omitempty"`
 }
 
 func read(source io.Reader) ([]operation, error) {
@@ -60,8 +64,11 @@ func judge(history []operation, timeout time.Duration) verdict {
 	deadline := time.Now().Add(timeout)
 	logs := map[string][]operation{}
 	registers := map[string][]operation{}
+	var ofLeases []operation
 	for _, op := range history {
-		if op.Kind == "store" || op.Kind == "stored" {
+		if isOfLease(op) {
+			ofLeases = append(ofLeases, op)
+		} else if op.Kind == "store" || op.Kind == "stored" {
 			registers[op.Partition] = append(registers[op.Partition], op)
 		} else {
 			logs[op.Partition] = append(logs[op.Partition], op)
@@ -82,7 +89,11 @@ func judge(history []operation, timeout time.Duration) verdict {
 			return v
 		}
 	}
-	return verdict{accepted, fmt.Sprintf("accepted %d partitions and %d consumers", len(logs), len(registers))}
+	v, leased := judgeLeases(ofLeases, deadline)
+	if v.exitCode != accepted {
+		return v
+	}
+	return verdict{accepted, fmt.Sprintf("accepted %d partitions and %d consumers, and the leases of %d messages", len(logs), len(registers), leased)}
 }
 
 func sortedKeys(of map[string][]operation) []string {

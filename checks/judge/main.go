@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Judge reads a history of client operations and decides with Porcupine whether a log per partition and a register per consumer can explain it.
+// Judge reads a history of client operations and decides with Porcupine whether a log per partition, a register per consumer and a lease per
+// claimed message can explain it.
 //
 //	judge [-timeout 5m] history.jsonl
 //

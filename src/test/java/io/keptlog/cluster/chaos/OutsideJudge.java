@@ -10,14 +10,14 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.stream.Stream;
 
-/** {@code checks/judge}, a program in Go that decides with Porcupine on a {@link HistoryFile}. Without Go or the library it is skipped, which the output says. */
-final class OutsideJudge {
+/** {@code checks/judge}, a program in Go that decides with Porcupine on a history, such as a {@link HistoryFile}. Without Go or the library it is skipped, which the output says. */
+public final class OutsideJudge {
     private static final File SOURCE = new File("checks/judge");
 
     private OutsideJudge() {}
 
     /** Fails if the judge rejects the history or finds no verdict. */
-    static void accepts(Path history) {
+    public static void accepts(Path history) {
         String go = go();
         if (go.isEmpty()) {
             return;
