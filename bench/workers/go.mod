@@ -1,0 +1,3 @@
+module io.keptlog/workers
+
+go 1.21
