@@ -1,4 +1,7 @@
 #!/usr/bin/env bash
 # Measures target/keptlog.jar beside a plain servlet, and beside other builds and servers if they are named: bench/run.sh --help
 set -euo pipefail
+if [ "${1:-}" = --claims ]; then
+    exec python3 "$(dirname "$0")/claims.py" "${@:2}"
+fi
 exec python3 "$(dirname "$0")/run.py" "$@"

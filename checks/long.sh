@@ -22,6 +22,7 @@ try mvn -B -ntp -Pci verify -Dincluded.tags=release -Dexcluded.tags=never
 try mvn -B -ntp -Pci verify -Dtest=NoSuch -Dsurefire.failIfNoSpecifiedTests=false -Dit.test=SoakIT -Dsoak.seconds=$((minutes * 20))
 try checks/iggy.sh
 try checks/histories.sh $((minutes * 60))
+try mvn -B -ntp -Pci verify -Dtest=ClaimHistoryTest -Dclaims.histories=$((minutes * 100)) -Dit.test=JobsUnderKillsIT -Dclaims.jobs=100000 -Dclaims.kills=5
 try checks/chaos.sh $((minutes * 60)) 3/3/2
 try FUZZ_SECONDS=$((minutes * 60)) checks/contract.sh
 try bench/scale.sh -Dit.test=ManyPartitionsIT,UnpluggedBookieIT

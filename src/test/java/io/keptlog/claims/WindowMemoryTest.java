@@ -30,9 +30,11 @@ class WindowMemoryTest {
     private static long measure() {
         long without = heapBytes();
         ClaimMachine machine = full();
-        long with = heapBytes();
-        Reference.reachabilityFence(machine);
-        return with - without;
+        try {
+            return heapBytes() - without;
+        } finally {
+            Reference.reachabilityFence(machine);
+        }
     }
 
     @Test
