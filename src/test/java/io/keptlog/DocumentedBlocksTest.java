@@ -34,6 +34,7 @@ class DocumentedBlocksTest {
             "docs/command-line.md", "system/DocumentedCommandsIT",
             "docs/live.md", "system/DocumentedCommandsIT",
             "docs/migration.md", "system/DocumentedCommandsIT",
+            "docs/senders.md", "http/SendersTest",
             "examples/README.md", "system/ExamplesIT");
 
     /** Bash blocks that are run one by one: the document, the heading above, the test. */
