@@ -12,6 +12,7 @@ FROM docker.io/library/maven:3.9-eclipse-temurin-25 AS build
 WORKDIR /build
 COPY pom.xml ./
 COPY src/main src/main
+COPY clients/keptlog-client/src/main clients/keptlog-client/src/main
 COPY src/packaging src/packaging
 # With a list of its parts (CycloneDX). Unpacked: starts faster than the one jar, and libraries become a layer of their own.
 RUN --mount=type=cache,target=/root/.m2 \

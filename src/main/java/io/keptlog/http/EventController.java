@@ -5,6 +5,7 @@ import io.keptlog.access.AccessControl;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.edge.MessageRequests;
 import io.keptlog.http.extras.ChecksExtras;
+import io.keptlog.service.EventSendService;
 import io.swagger.v3.oas.annotations.Operation;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
@@ -21,11 +22,16 @@ import org.springframework.web.bind.annotation.RestController;
 @ChecksExtras
 @RequestMapping(MessageRequests.TOPIC + "/events")
 class EventController {
+    private static final String PARTITIONS_COUNT = "Keptlog-Partitions-Count";
+
+    private final EventSendService events;
     private final SendEventsHandler sender;
     private final ReadEventsHandler reader;
     private final ResourceAccess resources;
 
-    EventController(SendEventsHandler sender, ReadEventsHandler reader, ResourceAccess resources) {
+    EventController(
+            EventSendService events, SendEventsHandler sender, ReadEventsHandler reader, ResourceAccess resources) {
+        this.events = events;
         this.sender = sender;
         this.reader = reader;
         this.resources = resources;
@@ -35,6 +41,8 @@ class EventController {
     @PostMapping
     void send(HttpServletRequest request, HttpServletResponse response) throws IOException {
         Topic at = resources.topic(request, AccessControl::sendMessages);
+        // A client that computes partitions needs their number, also if it may not read the topic.
+        response.setIntHeader(PARTITIONS_COUNT, events.partitionsCount(at.stream(), at.topic()));
         sender.serve(at, resources.afterWaits(request, at, AccessControl::sendMessages), request, response);
     }
 

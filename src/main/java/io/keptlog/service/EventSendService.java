@@ -47,6 +47,12 @@ public final class EventSendService {
     /** @param bytes as stored; a larger event gets a batch of its own */
     public record BatchSize(int events, long bytes) {}
 
+    public int partitionsCount(Identifier stream, Identifier topic) {
+        return CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC)
+                .partitions()
+                .size();
+    }
+
     /**
      * @param beforeAppend throws when the caller may no longer send
      * @param memory is told before the request takes this many bytes more than its body; throws when there are none

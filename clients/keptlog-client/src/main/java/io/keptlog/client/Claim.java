@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.keptlog.client.internal.Request;
+import io.keptlog.client.internal.Retry;
+import io.keptlog.client.internal.ServerRefused;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import tools.jackson.databind.JsonNode;
+
+/** The events of one claim, and the calls that settle them. Each call can be repeated after a lost reply. For one thread. */
+final class Claim {
+    private static final int REASON_MAX_BYTES = 255;
+    /** The server remembers a finished claim for this long. */
+    private static final Duration SETTLE_MAX = Duration.ofMinutes(5);
+
+    final String path;
+    final long leaseMillis;
+    final List<Event> events;
+    final List<Gap> gaps;
+    private final Connection connection;
+    private final WorkerListener listener;
+
+    Claim(Connection connection, String groupPath, JsonNode reply, WorkerListener listener) {
+        this.connection = connection;
+        this.listener = listener;
+        path = groupPath + "/claims" + Request.path(reply.path("claim_id").asString(""));
+        leaseMillis = reply.path("lease_ms").asLong(0);
+        events = Event.allOf(reply);
+        gaps = Gap.allOf(reply);
+    }
+
+    void acknowledge(List<Event> done) throws InterruptedException {
+        settle("/ack", done, Map.of(), true);
+    }
+
+    /** Gives events back without counting their delivery. The server may have taken them back already, as successors of a failed one. */
+    void giveBack(List<Event> untouched) throws InterruptedException {
+        settle("/release", untouched, Map.of("outcome", "return"), false);
+    }
+
+    void fail(Event event, Throwable failure) throws InterruptedException {
+        boolean chosen = failure instanceof RejectException || failure instanceof RetryException;
+        Map<String, Object> body = new HashMap<>();
+        body.put("outcome", failure instanceof RejectException ? "reject" : "retry");
+        body.put(
+                "reason",
+                shortened(chosen && failure.getMessage() != null ? failure.getMessage() : failure.toString()));
+        if (failure instanceof RetryException retry) {
+            body.put("delay", retry.delay().toMillis() + "ms");
+        }
+        settle("/release", List.of(event), body, true);
+    }
+
+    private static String shortened(String reason) {
+        byte[] bytes = reason.getBytes(UTF_8);
+        int end = Math.min(bytes.length, REASON_MAX_BYTES);
+        // Not inside a character.
+        while (end < bytes.length && (bytes[end] & 0xC0) == 0x80) {
+            end--;
+        }
+        return new String(bytes, 0, end, UTF_8);
+    }
+
+    private void settle(String call, List<Event> settled, Map<String, Object> members, boolean mustHold)
+            throws InterruptedException {
+        if (settled.isEmpty()) {
+            return;
+        }
+        Map<String, Object> body = new HashMap<>(members);
+        body.put("offsets", settled.stream().map(Event::offset).toList());
+        Request request = Request.json("POST", path + call, body, connection.requestTimeout());
+        try {
+            var unused = Retry.run(Retry.within(SETTLE_MAX), isRetry -> connection.send(request));
+        } catch (IOException e) {
+            if (mustHold || !(e instanceof ServerRefused refused && refused.isCode("claim_expired"))) {
+                listener.onUnconfirmed(settled, KeptlogException.of(e));
+            }
+        }
+    }
+}

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import io.keptlog.client.internal.Answer;
+import io.keptlog.client.internal.Authenticator;
+import io.keptlog.client.internal.NoReply;
+import io.keptlog.client.internal.Request;
+import io.keptlog.client.internal.Retry;
+import io.keptlog.client.internal.ServerRefused;
+import io.keptlog.client.internal.Transport;
+import java.io.IOException;
+import java.lang.System.Logger.Level;
+import java.net.URI;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import javax.net.ssl.SSLContext;
+import org.jspecify.annotations.Nullable;
+
+/** What the parts of one client share: the transport, its timeouts, and the list of what to close. Thread-safe. */
+final class Connection {
+    static final System.Logger LOG = System.getLogger("io.keptlog.client");
+    private static final int WARNINGS_LOGGED_MAX = 100;
+    private static final Transport.Advice ADVICE = new Transport.Advice(
+            "Is the server running at this URL?", "Give the client an SSLContext that trusts it.", "Change the URL.");
+
+    private final Transport transport;
+    private final Duration requestTimeout;
+    private final Duration retryTimeout;
+    private final Set<String> warnings = ConcurrentHashMap.newKeySet();
+    private final Set<Part> parts = ConcurrentHashMap.newKeySet();
+    private volatile boolean closed;
+
+    /** Something with threads of its own. Workers close first, because their handlers may send. */
+    record Part(boolean isWorker, Runnable stop, Runnable close) {}
+
+    Connection(
+            List<URI> urls,
+            @Nullable SSLContext tls,
+            Authenticator authenticator,
+            Duration requestTimeout,
+            Duration retryTimeout) {
+        this.transport = new Transport(urls, tls, authenticator, this::logOnce, ADVICE);
+        this.requestTimeout = requestTimeout;
+        this.retryTimeout = retryTimeout;
+    }
+
+    static String streamPath(String stream) {
+        return "/streams" + segment(stream, "stream");
+    }
+
+    static String topicPath(String stream, String topic) {
+        return streamPath(stream) + "/topics" + segment(topic, "topic");
+    }
+
+    static String groupPath(String stream, String topic, String group) {
+        return topicPath(stream, topic) + "/consumer-groups" + segment(group, "group");
+    }
+
+    /** A proxy resolves dots, so that the request would reach the parent. */
+    private static String segment(String name, String what) {
+        Require.that(
+                !name.isEmpty() && !name.equals(".") && !name.equals(".."),
+                "The name of a " + what + " must not be empty, '.' or '..'.");
+        return Request.path(name);
+    }
+
+    private void logOnce(List<String> headers) {
+        for (String warning : headers) {
+            if (warnings.size() < WARNINGS_LOGGED_MAX && warnings.add(warning)) {
+                LOG.log(Level.WARNING, "The server warns: " + warning);
+            }
+        }
+    }
+
+    Duration requestTimeout() {
+        return requestTimeout;
+    }
+
+    /** One attempt. */
+    Answer send(Request request) throws IOException, InterruptedException {
+        requireOpen();
+        return transport.send(request);
+    }
+
+    /** Retries for the client's retry timeout. */
+    <T> T call(Retry.Attempt<T> attempt) {
+        return call(Retry.within(retryTimeout), attempt);
+    }
+
+    /** Also retries, but only while the request has certainly changed nothing. */
+    Answer callOnce(Request request) {
+        Retry.Policy inTime = Retry.within(retryTimeout);
+        return call(
+                (failure, first) -> changedNothing(failure) && inTime.again(failure, first), isRetry -> send(request));
+    }
+
+    static <T> T call(Retry.Policy policy, Retry.Attempt<T> attempt) {
+        try {
+            return Retry.run(policy, attempt);
+        } catch (IOException e) {
+            throw KeptlogException.of(e);
+        } catch (InterruptedException e) {
+            throw KeptlogException.interrupted(e);
+        }
+    }
+
+    static boolean changedNothing(IOException failure) {
+        return failure instanceof ServerRefused refused
+                ? refused.changedNothing()
+                : failure instanceof NoReply none && none.wasNotSent();
+    }
+
+    void opened(Part part) {
+        requireOpen();
+        parts.add(part);
+    }
+
+    void closed(Part part) {
+        parts.remove(part);
+    }
+
+    private void requireOpen() {
+        if (closed) {
+            throw new IllegalStateException("The client is closed.");
+        }
+    }
+
+    void close() {
+        List<Part> workers = parts.stream().filter(Part::isWorker).toList();
+        workers.forEach(worker -> worker.stop().run());
+        workers.forEach(worker -> worker.close().run());
+        parts.stream().filter(part -> !part.isWorker()).toList().forEach(part -> part.close()
+                .run());
+        closed = true;
+        transport.close();
+    }
+}

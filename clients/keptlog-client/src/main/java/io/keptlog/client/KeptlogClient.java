@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import io.keptlog.client.internal.Authenticator;
+import java.net.URI;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Supplier;
+import javax.net.ssl.SSLContext;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The connection to a server or a cluster. An application needs one. Thread-safe.
+ *
+ * <pre>{@code
+ * try (var client = KeptlogClient.builder().urls("http://127.0.0.1:3000").token(token).build();
+ *         var producer = client.newProducer().build()) {
+ *     Receipt receipt = producer.send("shop", "orders", Message.json("{\"order\": 1}").withKey("c4")).join();
+ * }
+ * }</pre>
+ */
+public final class KeptlogClient implements AutoCloseable {
+    private final Connection connection;
+
+    private KeptlogClient(Connection connection) {
+        this.connection = connection;
+    }
+
+    public static Builder builder() {
+        return new Builder();
+    }
+
+    /** Prepares a producer, which sends to any topic. */
+    public Producer.Builder newProducer() {
+        return new Producer.Builder(connection);
+    }
+
+    /** Prepares a reader, which gets all events of a topic and keeps its own position. */
+    public Reader.Builder newReader(String stream, String topic) {
+        return new Reader.Builder(connection, Connection.topicPath(stream, topic));
+    }
+
+    /** Prepares a worker, which shares the events of a topic with the other workers of its group. */
+    public Worker.Builder newWorker(String stream, String topic, String group) {
+        return new Worker.Builder(connection, stream, topic, group);
+    }
+
+    /** Manages streams, topics and groups. */
+    public Admin admin() {
+        return new Admin(connection);
+    }
+
+    /** Closes the workers of this client, then its producers, then its connections. */
+    @Override
+    public void close() {
+        connection.close();
+    }
+
+    /** The settings of a client. It needs a token or a password. */
+    public static final class Builder {
+        private List<URI> urls = List.of(URI.create("http://127.0.0.1:3000"));
+        private @Nullable Supplier<Authenticator> authenticator;
+        private @Nullable SSLContext sslContext;
+        private Duration requestTimeout = Duration.ofSeconds(30);
+        private Duration retryTimeout = Duration.ofSeconds(60);
+
+        private Builder() {}
+
+        /** The server, or several brokers of one cluster; a string may list them with commas. The default is http://127.0.0.1:3000. */
+        public Builder urls(String... urls) {
+            List<URI> parsed = Arrays.stream(urls)
+                    .flatMap(list -> Arrays.stream(list.split(",")))
+                    .map(String::strip)
+                    .filter(url -> !url.isEmpty())
+                    .map(Builder::url)
+                    .toList();
+            Require.that(!parsed.isEmpty(), "A client needs at least one URL.");
+            this.urls = parsed;
+            return this;
+        }
+
+        private static URI url(String text) {
+            Require.that(!text.contains("@"), "A URL must not contain credentials. Use token or password.");
+            URI url = URI.create(text);
+            String scheme = String.valueOf(url.getScheme()).toLowerCase(Locale.ROOT);
+            Require.that(
+                    Set.of("http", "https").contains(scheme)
+                            && url.getHost() != null
+                            && url.getRawQuery() == null
+                            && url.getRawFragment() == null,
+                    "A URL must look like http://host:3000 or https://host/prefix, not " + text + ".");
+            return URI.create(scheme + text.substring(scheme.length()));
+        }
+
+        /** Uses a personal access token. */
+        public Builder token(String token) {
+            String checked = TokenLogin.checked(token);
+            return token(() -> checked);
+        }
+
+        /** Uses a token that changes. The supplier is asked for each request, from any thread, so it should be quick. */
+        public Builder token(Supplier<String> token) {
+            Objects.requireNonNull(token);
+            authenticator = () -> new TokenLogin(token);
+            return this;
+        }
+
+        /** Logs in with a password, and again whenever the session is about to expire or has ended. */
+        public Builder password(String username, String password) {
+            Map<String, String> login = Map.of("username", username, "password", password);
+            authenticator = () -> new PasswordLogin(login);
+            return this;
+        }
+
+        /** The certificates to trust and to present. The default is that of the Java runtime. */
+        public Builder sslContext(SSLContext sslContext) {
+            this.sslContext = sslContext;
+            return this;
+        }
+
+        /** How long to wait for one response, besides the time for which a request waits for events. The default is 30 s. */
+        public Builder requestTimeout(Duration timeout) {
+            requestTimeout = Require.positive(timeout, "requestTimeout");
+            return this;
+        }
+
+        /** How long calls of {@link Admin} and {@link Reader} retry while the server is busy or away. The default is 60 s. */
+        public Builder retryTimeout(Duration timeout) {
+            retryTimeout = Require.notNegative(timeout, "retryTimeout");
+            return this;
+        }
+
+        /** Does not connect yet. */
+        public KeptlogClient build() {
+            if (authenticator == null) {
+                throw new IllegalStateException("A client needs a token or a password.");
+            }
+            return new KeptlogClient(
+                    new Connection(urls, sslContext, authenticator.get(), requestTimeout, retryTimeout));
+        }
+    }
+}

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import io.keptlog.client.internal.ServerRefused;
+import java.io.IOException;
+import org.jspecify.annotations.Nullable;
+
+/** A call that the server refused or did not answer. */
+public class KeptlogException extends RuntimeException {
+    private static final long serialVersionUID = 1;
+
+    /** See {@link #code()}. */
+    private final String code;
+    /** See {@link #status()}. */
+    private final int status;
+
+    KeptlogException(String code, int status, @Nullable String message, @Nullable Throwable cause) {
+        super(message, cause);
+        this.code = code;
+        this.status = status;
+    }
+
+    static KeptlogException of(IOException failure) {
+        if (failure instanceof ServerRefused refused) {
+            return new KeptlogException(
+                    refused.code().isEmpty() ? "http_error" : refused.code(),
+                    refused.status(),
+                    refused.getMessage(),
+                    null);
+        }
+        return new KeptlogException("no_reply", 0, failure.getMessage(), failure);
+    }
+
+    /** Also interrupts this thread again. */
+    static KeptlogException interrupted(InterruptedException cause) {
+        Thread.currentThread().interrupt();
+        return new KeptlogException("interrupted", 0, "The thread was interrupted.", cause);
+    }
+
+    /**
+     * The server's error code, such as {@code topic_id_not_found}, or one of the client's own: {@code no_reply}, {@code http_error} (from a
+     * proxy), {@code timeout}, {@code buffer_full}, {@code closed}, {@code interrupted} and {@code client_error}.
+     */
+    public String code() {
+        return code;
+    }
+
+    /** The HTTP status, or 0 if there was no response. */
+    public int status() {
+        return status;
+    }
+}

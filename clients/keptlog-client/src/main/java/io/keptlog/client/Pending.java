@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.nio.ByteBuffer;
+import java.util.Base64;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import tools.jackson.core.io.JsonStringEncoder;
+
+/** A message from {@link Producer#send} to its receipt. The sending thread encodes it, so that encoding overlaps with requests. */
+final class Pending {
+    static final String BODY_TYPE = "application/vnd.keptlog.events+json";
+    /** About what the objects of a message take besides its bytes. */
+    private static final int OVERHEAD_BYTES = 160;
+
+    private static final byte[] BODY_START = "{\"events\":[".getBytes(US_ASCII);
+    private static final byte[] BODY_END = "]}".getBytes(US_ASCII);
+    private static final byte[] EVENT_START = "{\"base64\":\"".getBytes(US_ASCII);
+    private static final byte[] PLAIN_EVENT_END = "\"}".getBytes(US_ASCII);
+
+    final CompletableFuture<Receipt> future = new CompletableFuture<>();
+    final long deadlineNanos;
+    private final byte[] base64;
+    private final byte[] end;
+
+    Pending(Message message, long deadlineNanos) {
+        this.deadlineNanos = deadlineNanos;
+        this.base64 = Base64.getEncoder().encode(message.payload());
+        boolean plain = message.keyBytes() == null
+                && message.contentType() == null
+                && message.id() == null
+                && message.headers().isEmpty();
+        this.end = plain ? PLAIN_EVENT_END : attributes(message);
+    }
+
+    private static byte[] attributes(Message message) {
+        var json = new StringBuilder("\"");
+        byte[] key = message.keyBytes();
+        if (key != null) {
+            binary(json.append(",\"key\":"), key);
+        }
+        if (message.contentType() != null) {
+            text(json.append(",\"content_type\":"), message.contentType());
+        }
+        if (message.id() != null) {
+            text(json.append(",\"id\":"), message.id());
+        }
+        // Unlike "headers", this form can repeat a name.
+        String before = ",\"other_headers\":[";
+        for (Header header : message.headers()) {
+            text(json.append(before).append("{\"name\":"), header.name());
+            binary(json.append(",\"value\":"), header.value());
+            json.append('}');
+            before = ",";
+        }
+        return json.append(message.headers().isEmpty() ? "}" : "]}").toString().getBytes(UTF_8);
+    }
+
+    private static void text(StringBuilder json, String text) {
+        JsonStringEncoder.getInstance().quoteAsString(text, json.append('"'));
+        json.append('"');
+    }
+
+    private static void binary(StringBuilder json, byte[] bytes) {
+        json.append("{\"base64\":\"")
+                .append(Base64.getEncoder().encodeToString(bytes))
+                .append("\"}");
+    }
+
+    /** Its part of a request's body, with a comma. */
+    int bodyBytes() {
+        return EVENT_START.length + base64.length + end.length + 1;
+    }
+
+    int bufferBytes() {
+        return bodyBytes() + OVERHEAD_BYTES;
+    }
+
+    static byte[] body(List<Pending> batch) {
+        int length = BODY_START.length + BODY_END.length - (batch.isEmpty() ? 0 : 1);
+        for (Pending one : batch) {
+            length += one.bodyBytes();
+        }
+        ByteBuffer body = ByteBuffer.allocate(length).put(BODY_START);
+        for (Pending one : batch) {
+            if (body.position() > BODY_START.length) {
+                body.put((byte) ',');
+            }
+            body.put(EVENT_START).put(one.base64).put(one.end);
+        }
+        return body.put(BODY_END).array();
+    }
+}

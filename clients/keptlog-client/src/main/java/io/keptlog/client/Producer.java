@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Sends messages to any topic. Thread-safe, and fastest when all threads share one.
+ * <p>A lone message leaves at once; messages that arrive while a request is under way form the next batch. The producer retries by itself,
+ * without duplicates, and keeps the order of each partition. Messages without a key are spread over the partitions.
+ * <p>Futures complete on the producer's threads, in the order of each partition. A callback must not wait for another receipt; use an
+ * {@code Async} method of the future for slow work. Cancelling a future does not take its message back.
+ */
+public final class Producer implements AutoCloseable {
+    /** So many partitions can have a request under way. */
+    private static final int THREADS = 16;
+
+    private static final long THREAD_IDLE_SECONDS = 30;
+
+    private final Map<Name, TopicSenders> topics = new ConcurrentHashMap<>();
+    private final NamedThreads threads = new NamedThreads("keptlog-producer", true);
+    private final Connection.Part part = new Connection.Part(false, () -> {}, this::close);
+    private final PartitionSender.Shared shared;
+    private final int bufferBytes;
+    private final Duration maxBlock;
+    private final Duration deliveryTimeout;
+    private volatile boolean closed;
+
+    private record Name(String stream, String topic) {}
+
+    private Producer(Builder settings) {
+        bufferBytes = settings.bufferBytes;
+        maxBlock = settings.maxBlock;
+        deliveryTimeout = settings.deliveryTimeout;
+        var pool = new ThreadPoolExecutor(
+                THREADS,
+                THREADS,
+                THREAD_IDLE_SECONDS,
+                TimeUnit.SECONDS,
+                new LinkedBlockingQueue<>(),
+                threads,
+                (sender, stopped) -> abort());
+        pool.allowCoreThreadTimeOut(true);
+        Map<String, String> headers = new HashMap<>(Map.of("Content-Type", Pending.BODY_TYPE));
+        if (settings.durability == Durability.PERSISTED) {
+            headers.put("Keptlog-Durability", settings.durability.wireName());
+        }
+        shared = new PartitionSender.Shared(
+                settings.connection, pool, new Semaphore(bufferBytes, true), Map.copyOf(headers), settings.batchBytes);
+    }
+
+    /**
+     * Sends a message. Blocks, for at most {@link Builder#maxBlock}, while the buffer is full, and for the first message of a topic until the
+     * server has said how many partitions it has.
+     *
+     * @return the receipt, or a {@link SendException} that says whether the message may have been stored
+     */
+    public CompletableFuture<Receipt> send(String stream, String topic, Message message) {
+        try {
+            requireOpen();
+            long startNanos = System.nanoTime();
+            long blockEndNanos = startNanos + maxBlock.toNanos();
+            PartitionSender sender =
+                    sendersOf(new Name(stream, topic), blockEndNanos).senderOf(message, blockEndNanos);
+            var pending = new Pending(message, startNanos + deliveryTimeout.toNanos());
+            reserve(pending.bufferBytes(), blockEndNanos);
+            sender.add(pending);
+            if (shared.threads().isShutdown()) {
+                // The producer was closed meanwhile, perhaps before this queue existed.
+                sender.queue().abort();
+            }
+            return pending.future;
+        } catch (KeptlogException e) {
+            return CompletableFuture.failedFuture(new SendException(SendException.Outcome.NOT_STORED, e));
+        }
+    }
+
+    private void requireOpen() {
+        if (closed) {
+            throw new KeptlogException("closed", 0, "The producer is closed.", null);
+        }
+    }
+
+    private TopicSenders sendersOf(Name name, long deadlineNanos) {
+        TopicSenders known = topics.get(name);
+        if (known != null) {
+            return known;
+        }
+        var senders = new TopicSenders(shared, Connection.topicPath(name.stream(), name.topic()));
+        senders.lookUp(deadlineNanos);
+        return topics.computeIfAbsent(name, first -> senders);
+    }
+
+    private void reserve(int bytes, long deadlineNanos) {
+        if (bytes > bufferBytes) {
+            throw new KeptlogException(
+                    "buffer_full",
+                    0,
+                    "The message needs " + bytes + " bytes, and the whole buffer has " + bufferBytes + ".",
+                    null);
+        }
+        try {
+            // A callback would wait for its own thread.
+            if (!(threads.isCurrent()
+                    ? shared.buffer().tryAcquire(bytes)
+                    : shared.buffer().tryAcquire(bytes, deadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS))) {
+                throw new KeptlogException(
+                        "buffer_full",
+                        0,
+                        "The buffer of " + bufferBytes + " bytes is full of messages without a receipt.",
+                        null);
+            }
+        } catch (InterruptedException e) {
+            throw KeptlogException.interrupted(e);
+        }
+    }
+
+    /** Waits until every message that was sent before has a receipt or has failed. Only their futures say which. */
+    public void flush() {
+        if (threads.isCurrent()) {
+            throw new IllegalStateException("A callback of a producer must not flush it.");
+        }
+        try {
+            if (!awaitResults(longestDelivery())) {
+                throw new KeptlogException(
+                        "timeout",
+                        0,
+                        "Messages still have no result after their delivery timeout. Does a callback block?",
+                        null);
+            }
+        } catch (InterruptedException e) {
+            throw KeptlogException.interrupted(e);
+        }
+    }
+
+    private Duration longestDelivery() {
+        return deliveryTimeout.plus(shared.connection().requestTimeout().multipliedBy(2));
+    }
+
+    private boolean awaitResults(Duration timeout) throws InterruptedException {
+        long deadlineNanos = System.nanoTime() + timeout.toNanos();
+        Map<SendQueue, Long> counts = queues().collect(Collectors.toMap(queue -> queue, SendQueue::added));
+        for (Map.Entry<SendQueue, Long> count : counts.entrySet()) {
+            if (!count.getKey().awaitFinished(count.getValue(), deadlineNanos)) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private Stream<SendQueue> queues() {
+        return topics.values().stream().flatMap(TopicSenders::queues);
+    }
+
+    private void abort() {
+        queues().forEach(SendQueue::abort);
+    }
+
+    /** Takes no more messages, and waits until the others have a receipt or have failed. */
+    @Override
+    public void close() {
+        close(longestDelivery());
+    }
+
+    /** The same as {@link #close()}, but messages that have no receipt after the timeout fail. A callback does not wait at all. */
+    public void close(Duration timeout) {
+        Duration limit = Require.notNegative(timeout, "timeout");
+        closed = true;
+        try {
+            var unused = awaitResults(threads.isCurrent() ? Duration.ZERO : limit);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } finally {
+            shared.threads().shutdownNow();
+            abort();
+            shared.connection().closed(part);
+        }
+    }
+
+    /** The settings of a producer. */
+    public static final class Builder {
+        private final Connection connection;
+        private int bufferBytes = 32 << 20;
+        private int batchBytes = 1 << 20;
+        private Duration maxBlock = Duration.ofSeconds(60);
+        private Duration deliveryTimeout = Duration.ofMinutes(2);
+        private Durability durability = Durability.REPLICATED;
+
+        Builder(Connection connection) {
+            this.connection = connection;
+        }
+
+        /** The memory for messages without a receipt. A payload takes a third more than its length. The default is 32 MiB. */
+        public Builder bufferBytes(int bytes) {
+            bufferBytes = Require.between(bytes, 1, Integer.MAX_VALUE, "bufferBytes");
+            return this;
+        }
+
+        /** The longest request; a larger message goes alone. The default is 1 MiB. The producer lowers it if the server accepts less. */
+        public Builder batchBytes(int bytes) {
+            batchBytes = Require.between(bytes, 1, 1 << 30, "batchBytes");
+            return this;
+        }
+
+        /** How long {@link Producer#send} may block. The default is 60 s. */
+        public Builder maxBlock(Duration time) {
+            maxBlock = Require.notNegative(time, "maxBlock");
+            return this;
+        }
+
+        /** How long after {@link Producer#send} a message is retried. A request that is under way may still end. The default is 2 min. */
+        public Builder deliveryTimeout(Duration timeout) {
+            deliveryTimeout = Require.positive(timeout, "deliveryTimeout");
+            return this;
+        }
+
+        /** The least durability of this producer's writes. They always have that of their topic. */
+        public Builder durability(Durability atLeast) {
+            durability = Objects.requireNonNull(atLeast);
+            return this;
+        }
+
+        public Producer build() {
+            var producer = new Producer(this);
+            connection.opened(producer.part);
+            return producer;
+        }
+    }
+}

@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import io.keptlog.client.internal.Backoff;
+import io.keptlog.client.internal.Request;
+import java.io.IOException;
+import java.lang.System.Logger.Level;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
+
+/**
+ * Reads all partitions of a topic, each in its order. The server keeps nothing for a reader: to continue after a restart, store the
+ * {@link Page#cursor} with your results. For one thread; it needs no closing.
+ */
+public final class Reader {
+    /** Below the server's limit, and below the time for which proxies let a connection idle. */
+    private static final long WAIT_MAX_MILLIS = 20_000;
+
+    private final Connection connection;
+    private final String topicPath;
+    private final String query;
+    private String position;
+    private boolean hasCursor;
+    private @Nullable Page first;
+
+    private Reader(Builder settings) {
+        connection = settings.connection;
+        topicPath = settings.topicPath;
+        position = settings.position;
+        query = "/events?payload=base64&limit=" + settings.limit + settings.partition
+                + (settings.persistedOnly ? "&visibility=persisted" : "");
+    }
+
+    /**
+     * Returns as soon as there are events or gaps, or an empty page after the timeout. While the server is busy or away, it retries for the
+     * client's retry timeout. Gaps are also logged.
+     *
+     * @throws KeptlogException the reader has not moved, and can poll again
+     */
+    public Page poll(Duration timeout) {
+        long endNanos =
+                System.nanoTime() + Require.notNegative(timeout, "timeout").toNanos();
+        var backoff = new Backoff();
+        while (true) {
+            boolean waits = hasCursor && first == null;
+            Page page = first != null ? first : read(endNanos);
+            first = null;
+            long leftMillis = TimeUnit.NANOSECONDS.toMillis(endNanos - System.nanoTime());
+            if (!page.events().isEmpty() || !page.gaps().isEmpty() || leftMillis <= 0) {
+                return page;
+            }
+            if (waits) {
+                // A server that shuts down answers at once.
+                sleep(Math.min(leftMillis, backoff.nextMillis(null)));
+                backoff.reset();
+            }
+        }
+    }
+
+    private static void sleep(long millis) {
+        try {
+            TimeUnit.MILLISECONDS.sleep(millis);
+        } catch (InterruptedException e) {
+            throw KeptlogException.interrupted(e);
+        }
+    }
+
+    private Page read(long endNanos) {
+        Page page = connection.call(isRetry -> {
+            // Without a cursor, a lost reply would move the meaning of "now".
+            long leftMillis = hasCursor ? TimeUnit.NANOSECONDS.toMillis(endNanos - System.nanoTime()) : 0;
+            long waitMillis = Math.max(0, Math.min(WAIT_MAX_MILLIS, leftMillis));
+            String path = topicPath + query + "&" + position + "&wait=" + waitMillis + "ms";
+            JsonNode reply = connection
+                    .send(Request.of("GET", path, connection.requestTimeout().plusMillis(waitMillis)))
+                    .json();
+            if (!reply.path("cursor").isString()) {
+                throw new IOException("The reply has no cursor. Is this the address of a Keptlog server?");
+            }
+            return new Page(reply);
+        });
+        position = "cursor=" + Request.encoded(page.cursor());
+        hasCursor = true;
+        page.gaps()
+                .forEach(gap -> Connection.LOG.log(Level.WARNING, "Events are missing: " + gap + " path=" + topicPath));
+        return page;
+    }
+
+    /** The result of one poll. */
+    public static final class Page {
+        private final List<Event> events;
+        private final List<Gap> gaps;
+        private final String cursor;
+
+        private Page(JsonNode reply) {
+            events = Event.allOf(reply);
+            gaps = Gap.allOf(reply);
+            cursor = reply.path("cursor").asString();
+        }
+
+        public List<Event> events() {
+            return events;
+        }
+
+        /** What is missing before the events of each partition. A gap is reported once. */
+        public List<Gap> gaps() {
+            return gaps;
+        }
+
+        /** The position behind this page, for {@link Builder#after}. */
+        public String cursor() {
+            return cursor;
+        }
+    }
+
+    /** The settings of a reader. By default it starts with the first event; of several starts, the last one counts. */
+    public static final class Builder {
+        private static final String NOW = "from=now";
+
+        private final Connection connection;
+        private final String topicPath;
+        private String position = "from=first";
+        private String partition = "";
+        private int limit = 500;
+        private boolean persistedOnly;
+
+        Builder(Connection connection, String topicPath) {
+            this.connection = connection;
+            this.topicPath = topicPath;
+        }
+
+        /** Starts with the events that are appended after {@link #build}. */
+        public Builder fromNow() {
+            position = NOW;
+            return this;
+        }
+
+        /** Starts with the events that were appended at this time or later. */
+        public Builder from(Instant time) {
+            position = "from=" + Request.encoded(time.toString());
+            return this;
+        }
+
+        /** Continues behind the page that had this cursor. */
+        public Builder after(String cursor) {
+            Require.that(!cursor.isBlank(), "A cursor must not be empty.");
+            position = "cursor=" + Request.encoded(cursor.strip());
+            return this;
+        }
+
+        /** Reads only this partition. */
+        public Builder partition(int partition) {
+            this.partition = "&partition_id=" + Require.between(partition, 0, Integer.MAX_VALUE, "partition");
+            return this;
+        }
+
+        /** The most events of a page. The default is 500. */
+        public Builder limit(int events) {
+            limit = Require.between(events, 1, Integer.MAX_VALUE, "limit");
+            return this;
+        }
+
+        /** Whether to read only events that a power failure can no longer take. The default is false. */
+        public Builder persistedOnly(boolean only) {
+            persistedOnly = only;
+            return this;
+        }
+
+        /** After {@link #fromNow}, this asks the server where the topic ends, and may throw a {@link KeptlogException}. */
+        public Reader build() {
+            var reader = new Reader(this);
+            if (position.equals(NOW)) {
+                reader.first = reader.read(System.nanoTime());
+            }
+            return reader;
+        }
+    }
+}

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import io.keptlog.client.internal.Answer;
+import io.keptlog.client.internal.Request;
+import io.keptlog.client.internal.Retry;
+import java.net.HttpURLConnection;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
+
+/** Chooses the partitions of one topic's messages, and holds their senders. Thread-safe. */
+final class TopicSenders {
+    private final PartitionSender.Shared shared;
+    private final String path;
+    private final Map<Integer, PartitionSender> senders = new ConcurrentHashMap<>();
+    /** Messages without a key stay with one partition until a request is answered, so that they form batches. */
+    private final AtomicInteger turn =
+            new AtomicInteger(ThreadLocalRandom.current().nextInt());
+
+    private volatile int partitions;
+
+    TopicSenders(PartitionSender.Shared shared, String path) {
+        this.shared = shared;
+        this.path = path;
+    }
+
+    /** Asks for the number of partitions by sending no events, because a user who may only send cannot read the topic. */
+    void lookUp(long deadlineNanos) {
+        Answer answer = Connection.call(Retry.within(Duration.ofNanos(deadlineNanos - System.nanoTime())), isRetry -> {
+            long leftNanos = Math.max(deadlineNanos - System.nanoTime(), TimeUnit.SECONDS.toNanos(2));
+            Duration timeout = Duration.ofNanos(
+                    Math.min(leftNanos, shared.connection().requestTimeout().toNanos()));
+            return shared.connection()
+                    .send(new Request(
+                            "POST",
+                            path + "/events",
+                            shared.headers(),
+                            BodyPublishers.ofByteArray(Pending.body(List.of())),
+                            timeout));
+        });
+        if (!learn(answer)) {
+            throw new KeptlogException(
+                    "http_error",
+                    answer.status(),
+                    "The reply does not say how many partitions the topic has. Is this the address of a Keptlog server?",
+                    null);
+        }
+    }
+
+    private boolean learn(Answer answer) {
+        List<String> count = answer.header("Keptlog-Partitions-Count");
+        if (!count.isEmpty()) {
+            partitions = Integer.parseInt(count.get(0));
+        }
+        return !count.isEmpty();
+    }
+
+    /** A message stays in the partition that it gets here, also if partitions are added before it is stored. */
+    PartitionSender senderOf(Message message, long deadlineNanos) {
+        int named = message.partition().orElse(0);
+        if (named >= partitions) {
+            lookUp(deadlineNanos);
+        }
+        int count = partitions;
+        if (named >= count) {
+            throw new KeptlogException(
+                    "partition_not_found",
+                    HttpURLConnection.HTTP_NOT_FOUND,
+                    "The topic has " + count + " partitions, so it has no partition " + named + ".",
+                    null);
+        }
+        byte[] key = message.keyBytes();
+        int partition = message.partition().isPresent()
+                ? named
+                : Integer.remainderUnsigned(key == null ? turn.get() : Xxh32.hash(key), count);
+        PartitionSender sender = senders.get(partition);
+        return sender != null ? sender : senders.computeIfAbsent(partition, this::newSender);
+    }
+
+    private PartitionSender newSender(int partition) {
+        return new PartitionSender(shared, path, partition, answer -> {
+            var unused = learn(answer);
+            turn.updateAndGet(
+                    now -> Integer.remainderUnsigned(now, Math.max(1, partitions)) == partition ? now + 1 : now);
+        });
+    }
+
+    Stream<SendQueue> queues() {
+        return senders.values().stream().map(PartitionSender::queue);
+    }
+}

@@ -1,0 +1,347 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import io.keptlog.client.internal.Answer;
+import io.keptlog.client.internal.Backoff;
+import io.keptlog.client.internal.Request;
+import io.keptlog.client.internal.ServerRefused;
+import java.io.IOException;
+import java.lang.System.Logger.Level;
+import java.net.HttpURLConnection;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Handles the events of a topic together with the other workers of its group, in any number of processes. Each of its threads claims events,
+ * calls the handler, and acknowledges or releases them; leases are extended meanwhile. The group's {@code order} decides what may run in
+ * parallel: by default, everything but the events of one key. A group that does not exist at the start is created with the default options.
+ * <p>A worker outlasts restarts and failovers. Its threads keep the JVM alive until it is closed. Thread-safe.
+ */
+public final class Worker implements AutoCloseable {
+    /** A shutdown lets a waiting claim end, because cancelling it could lose a reply and delay its events by a lease. */
+    private static final Duration CLAIM_WAIT = Duration.ofSeconds(1);
+    /** For the calls that give events back after the shutdown timeout. */
+    private static final Duration GRACE = Duration.ofSeconds(5);
+
+    private static final int TIMER_THREADS_MAX = 8;
+
+    private final Connection connection;
+    private final String groupPath;
+    private final Request claimRequest;
+    private final Request createGroup;
+    private final EventHandler handler;
+    private final WorkerListener listener;
+    private final Duration handlerTimeout;
+    private final Duration shutdownTimeout;
+    private final NamedThreads threads;
+    private final ExecutorService pool;
+    private final ScheduledThreadPoolExecutor timer;
+    private final AtomicInteger running;
+    private final Connection.Part part = new Connection.Part(true, this::stop, this::close);
+    private final Set<Lease> leases = ConcurrentHashMap.newKeySet();
+    private final CountDownLatch stopping = new CountDownLatch(1);
+    private final CompletableFuture<Void> termination = new CompletableFuture<>();
+    private final AtomicBoolean outage = new AtomicBoolean();
+    private final AtomicReference<@Nullable Throwable> fatal = new AtomicReference<>();
+    private volatile boolean groupExisted;
+
+    private Worker(Builder settings, EventHandler handler) {
+        this.handler = handler;
+        connection = settings.connection;
+        groupPath = settings.groupPath;
+        listener = settings.listener;
+        handlerTimeout = settings.handlerTimeout;
+        shutdownTimeout = settings.shutdownTimeout;
+        String query = "?payload=base64&max_messages=" + settings.maxMessages + "&wait=" + CLAIM_WAIT.toMillis() + "ms"
+                + settings.lease + settings.partition;
+        claimRequest = Request.of(
+                "POST",
+                groupPath + "/claims" + query,
+                connection.requestTimeout().plus(CLAIM_WAIT));
+        createGroup = Request.json(
+                "POST",
+                settings.topicPath + "/consumer-groups",
+                Map.of("name", settings.group),
+                connection.requestTimeout());
+        threads = new NamedThreads("keptlog-worker-" + settings.group, false);
+        pool = Executors.newFixedThreadPool(settings.concurrency, threads);
+        running = new AtomicInteger(settings.concurrency);
+        timer = new ScheduledThreadPoolExecutor(
+                Math.min(settings.concurrency + 1, TIMER_THREADS_MAX),
+                new NamedThreads("keptlog-lease-" + settings.group, true),
+                new ThreadPoolExecutor.DiscardPolicy());
+        timer.setRemoveOnCancelPolicy(true);
+    }
+
+    /** Whether the server will refuse the same request again, however long the worker waits. */
+    static boolean isFinal(IOException failure) {
+        return failure instanceof ServerRefused refused
+                && refused.status() < HttpURLConnection.HTTP_INTERNAL_ERROR
+                && refused.status() != HttpURLConnection.HTTP_CLIENT_TIMEOUT
+                && !refused.isTransient()
+                // A proxy may answer 404 while it has no server.
+                && !refused.code().isEmpty();
+    }
+
+    private void run() {
+        try {
+            var backoff = new Backoff();
+            while (isRunning()) {
+                long pauseMillis = claimAndHandle(backoff);
+                var unused = stopping.await(pauseMillis, TimeUnit.MILLISECONDS);
+            }
+        } catch (InterruptedException shutDown) {
+            Thread.currentThread().interrupt();
+        } catch (RuntimeException | Error e) {
+            stopFor(new KeptlogException("client_error", 0, e.toString(), e));
+        } finally {
+            if (running.decrementAndGet() == 0) {
+                terminate();
+            }
+        }
+    }
+
+    /** Returns the pause before the next claim. */
+    private long claimAndHandle(Backoff backoff) throws InterruptedException {
+        long startNanos = System.nanoTime();
+        Claim claim;
+        try {
+            claim = claim();
+        } catch (IOException e) {
+            if (isFinal(e)) {
+                stopFor(KeptlogException.of(e));
+            } else if (outage.compareAndSet(false, true)) {
+                listener.onOutage(KeptlogException.of(e));
+            }
+            return backoff.nextMillis(e);
+        }
+        if (outage.compareAndSet(true, false)) {
+            listener.onRecovery();
+        }
+        backoff.reset();
+        claim.gaps.forEach(listener::onGap);
+        if (claim.events.isEmpty()) {
+            // A server that shuts down answers at once.
+            return System.nanoTime() - startNanos < CLAIM_WAIT.toNanos() / 2 ? backoff.nextMillis(null) : 0;
+        }
+        try (var lease = new Lease(connection, timer, claim.path, claim.leaseMillis)) {
+            leases.add(lease);
+            try {
+                lease.start();
+                handle(claim, lease);
+            } finally {
+                leases.remove(lease);
+            }
+        }
+        return 0;
+    }
+
+    private Claim claim() throws IOException, InterruptedException {
+        // A group that is deleted later stays deleted: a new one would handle the whole topic again.
+        boolean mayCreate = !groupExisted;
+        Answer answer;
+        try {
+            answer = connection.send(claimRequest);
+        } catch (ServerRefused e) {
+            if (!mayCreate
+                    || !e.code().startsWith("consumer_group_")
+                    || e.status() != HttpURLConnection.HTTP_NOT_FOUND) {
+                throw e;
+            }
+            Admin.createIfAbsent(connection, createGroup);
+            answer = connection.send(claimRequest);
+        }
+        groupExisted = true;
+        return new Claim(connection, groupPath, answer.json(), listener);
+    }
+
+    /** Stops at the first failure, because later events may have the same key. */
+    private void handle(Claim claim, Lease lease) throws InterruptedException {
+        List<Event> events = claim.events;
+        int done = 0;
+        Throwable failure = null;
+        while (failure == null && done < events.size() && isRunning() && lease.enter(handlerTimeout)) {
+            failure = call(events.get(done));
+            Lease.State state = lease.leave();
+            if (failure == null) {
+                done++;
+            } else if (state == Lease.State.CANCELLED) {
+                // The shutdown is not the event's fault.
+                failure = null;
+            }
+        }
+        claim.acknowledge(events.subList(0, done));
+        if (failure != null) {
+            Event failed = events.get(done++);
+            claim.fail(failed, failure);
+            listener.onFailure(failed, failure);
+        }
+        claim.giveBack(events.subList(done, events.size()));
+    }
+
+    private @Nullable Throwable call(Event event) {
+        try {
+            handler.handle(event);
+            return null;
+        } catch (Throwable failure) {
+            return failure;
+        }
+    }
+
+    private void stopFor(KeptlogException why) {
+        stop();
+        if (fatal.compareAndSet(null, why)) {
+            listener.onFatal(why);
+        }
+    }
+
+    private void terminate() {
+        timer.shutdownNow();
+        connection.closed(part);
+        Throwable failure = fatal.get();
+        if (failure == null) {
+            termination.complete(null);
+        } else {
+            termination.completeExceptionally(failure);
+        }
+    }
+
+    /** False once the worker was stopped, or has stopped because the server refuses it. */
+    public boolean isRunning() {
+        return stopping.getCount() > 0;
+    }
+
+    /** Completes when the worker has ended; with a {@link KeptlogException} if the server has refused it for good. */
+    public CompletableFuture<Void> termination() {
+        return termination.copy();
+    }
+
+    /** Starts no more handlers, and returns at once. Running handlers finish; events that were claimed but not started are given back. */
+    public void stop() {
+        stopping.countDown();
+    }
+
+    /**
+     * Stops, and waits for the running handlers. After {@link Builder#shutdownTimeout} it interrupts them and gives their events back, which
+     * may take 5 s more. Called by a handler, it only stops.
+     */
+    @Override
+    public void close() {
+        stop();
+        if (threads.isCurrent()) {
+            return;
+        }
+        try {
+            if (!pool.awaitTermination(shutdownTimeout.toNanos(), TimeUnit.NANOSECONDS)) {
+                leases.forEach(lease -> lease.end(Lease.State.CANCELLED));
+                if (!pool.awaitTermination(GRACE.toNanos(), TimeUnit.NANOSECONDS)) {
+                    Connection.LOG.log(
+                            Level.WARNING,
+                            "A worker did not end in time. Its events come again when their leases end: path="
+                                    + groupPath);
+                }
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } finally {
+            pool.shutdownNow();
+            terminate();
+        }
+    }
+
+    /** The settings of a worker. */
+    public static final class Builder {
+        private final Connection connection;
+        private final String topicPath;
+        private final String groupPath;
+        private final String group;
+        private int concurrency = 1;
+        private int maxMessages = 1;
+        private String lease = "";
+        private String partition = "";
+        private Duration handlerTimeout = Duration.ofHours(1);
+        private Duration shutdownTimeout = Duration.ofSeconds(30);
+        private WorkerListener listener = new WorkerListener() {};
+
+        Builder(Connection connection, String stream, String topic, String group) {
+            this.connection = connection;
+            this.topicPath = Connection.topicPath(stream, topic);
+            this.groupPath = Connection.groupPath(stream, topic, group);
+            this.group = group;
+        }
+
+        /** How many handlers run at once, up to 1,000. It may be more than the topic has partitions. The default is 1. */
+        public Builder concurrency(int threads) {
+            concurrency = Require.between(threads, 1, 1_000, "concurrency");
+            return this;
+        }
+
+        /**
+         * How many events a thread claims at once, up to 1,000. It handles them in turn and acknowledges them together: more are faster, and
+         * more come again after a crash. The default is 1.
+         */
+        public Builder maxMessages(int events) {
+            maxMessages = Require.between(events, 1, 1_000, "maxMessages");
+            return this;
+        }
+
+        /** How soon others get the events of this worker if it dies, from 1 s to 1 h. The default is the group's {@code lease}. */
+        public Builder lease(Duration lease) {
+            Require.that(
+                    lease.compareTo(Duration.ofSeconds(1)) >= 0 && lease.compareTo(Duration.ofHours(1)) <= 0,
+                    "lease must be from 1 s to 1 h, not " + lease + ".");
+            this.lease = "&lease=" + lease.toMillis() + "ms";
+            return this;
+        }
+
+        /** Claims only from this partition. */
+        public Builder partition(int partition) {
+            this.partition = "&partition_id=" + Require.between(partition, 0, Integer.MAX_VALUE, "partition");
+            return this;
+        }
+
+        /** How long the handler may take for one event. Then it is interrupted, and its lease is no longer extended. The default is 1 h. */
+        public Builder handlerTimeout(Duration timeout) {
+            handlerTimeout = Require.positive(timeout, "handlerTimeout");
+            return this;
+        }
+
+        /** How long {@link Worker#close} waits for running handlers. The default is 30 s. */
+        public Builder shutdownTimeout(Duration timeout) {
+            shutdownTimeout = Require.notNegative(timeout, "shutdownTimeout");
+            return this;
+        }
+
+        /** A listener that throws stops the worker. */
+        public Builder listener(WorkerListener listener) {
+            this.listener = Objects.requireNonNull(listener);
+            return this;
+        }
+
+        /** Starts the threads and returns at once, also if the server is away. */
+        public Worker start(EventHandler handler) {
+            var worker = new Worker(this, Objects.requireNonNull(handler));
+            connection.opened(worker.part);
+            for (int i = 0; i < concurrency; i++) {
+                worker.pool.execute(worker::run);
+            }
+            worker.pool.shutdown();
+            return worker;
+        }
+    }
+}

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import java.lang.System.Logger.Level;
+import java.util.List;
+
+/** Learns what happens to a worker, on the worker's threads. By default, each method logs to {@code io.keptlog.client}. */
+public interface WorkerListener {
+    /** Events were gone before the group could handle them. */
+    default void onGap(Gap gap) {
+        Connection.LOG.log(Level.WARNING, "Events are missing: " + gap);
+    }
+
+    /** The handler has thrown. The event comes again or becomes a dead letter. */
+    default void onFailure(Event event, Throwable failure) {
+        Connection.LOG.log(
+                Level.WARNING, "The handler failed: " + event + " delivery=" + event.deliveryCount(), failure);
+    }
+
+    /** The server has not confirmed the results of these events, for example because another worker has them now. They may come again. */
+    default void onUnconfirmed(List<Event> events, KeptlogException why) {
+        Connection.LOG.log(
+                Level.WARNING,
+                "Events may be delivered again: first=" + events.get(0) + " events=" + events.size() + ": "
+                        + why.getMessage());
+    }
+
+    /** Claims have begun to fail. The worker keeps trying. */
+    default void onOutage(KeptlogException why) {
+        Connection.LOG.log(Level.WARNING, "Cannot claim events, and retrying: " + why.getMessage());
+    }
+
+    /** Claims work again after an outage. */
+    default void onRecovery() {
+        Connection.LOG.log(Level.INFO, "Claiming events again.");
+    }
+
+    /** The server refuses this worker for good, for example for lack of a permission, so the worker stops. */
+    default void onFatal(KeptlogException why) {
+        Connection.LOG.log(Level.ERROR, "The worker stops: " + why.getMessage());
+    }
+}

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client.internal;
+
+import java.io.IOException;
+import java.net.ConnectException;
+import java.net.NoRouteToHostException;
+import java.net.UnknownHostException;
+import java.net.http.HttpConnectTimeoutException;
+import java.net.http.HttpTimeoutException;
+import java.nio.channels.UnresolvedAddressException;
+import java.security.cert.CertPathBuilderException;
+import java.security.cert.CertificateException;
+import java.util.function.Predicate;
+import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
+
+/** No server has answered a request. The cause is the failure at the last one. */
+public final class NoReply extends IOException {
+    NoReply(String message, IOException cause) {
+        super(message, cause);
+    }
+
+    /** Whether the request has certainly reached no server. */
+    public boolean wasNotSent() {
+        return wasNotSent(getCause());
+    }
+
+    static boolean wasNotSent(@Nullable Throwable e) {
+        return e instanceof ConnectException
+                || e instanceof HttpConnectTimeoutException
+                || e instanceof NoRouteToHostException
+                || e instanceof Authenticator.LoginFailed
+                || isTlsMismatch(e);
+    }
+
+    /** Whether the certificate was rejected or the server has no TLS. A retry does not help then. */
+    public static boolean isTlsMismatch(@Nullable Throwable failure) {
+        return anyCause(failure, cause -> cause instanceof CertificateException || isPlaintext(cause));
+    }
+
+    static boolean isRefused(IOException e) {
+        return anyCause(e, ConnectException.class::isInstance)
+                && !isUnknownHost(e)
+                && !anyCause(e, HttpTimeoutException.class::isInstance);
+    }
+
+    /** Says in a sentence or two what went wrong with one server. */
+    static String describe(String base, IOException e, String trustAdvice) {
+        String notConnected = "Can't connect to " + base + ": ";
+        if (isUnknownHost(e)) {
+            return notConnected + "unknown host.";
+        }
+        if (isRefused(e)) {
+            return notConnected + "connection refused.";
+        }
+        if (anyCause(e, CertPathBuilderException.class::isInstance)) {
+            return notConnected + "its certificate is not signed by a trusted CA. " + trustAdvice;
+        }
+        if (anyCause(e, NoReply::isPlaintext)) {
+            return notConnected + "the server uses http, not https.";
+        }
+        String reason = e.getMessage() == null ? e.getClass().getSimpleName() : e.getMessage();
+        // How the JDK's two clients say it.
+        boolean closed = reason.contains("received no bytes") || reason.contains("Unexpected end of file");
+        return "No reply from " + base + ": " + (closed ? "the connection was closed" : reason) + ".";
+    }
+
+    private static boolean isUnknownHost(IOException e) {
+        return anyCause(
+                e, cause -> cause instanceof UnknownHostException || cause instanceof UnresolvedAddressException);
+    }
+
+    private static boolean isPlaintext(Throwable failure) {
+        String reason = String.valueOf(failure.getMessage());
+        return failure instanceof SSLException
+                && (reason.contains("plaintext") || reason.contains("unrecognized SSL message"));
+    }
+
+    private static boolean anyCause(@Nullable Throwable failure, Predicate<Throwable> test) {
+        return failure != null && (test.test(failure) || anyCause(failure.getCause(), test));
+    }
+}

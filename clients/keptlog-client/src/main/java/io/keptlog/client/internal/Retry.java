@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client.internal;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+
+/** Repeats requests that are safe to repeat. */
+public final class Retry {
+    private Retry() {}
+
+    public interface Attempt<T> {
+        T run(boolean isRetry) throws IOException, InterruptedException;
+    }
+
+    public interface Policy {
+        /** Whether to try again after a failure that may pass. */
+        boolean again(IOException failure, boolean isFirstFailure);
+    }
+
+    /** Whether the server was busy or not reachable. */
+    public static boolean isTransient(IOException failure) {
+        return failure instanceof ServerRefused refused ? refused.isTransient() : !NoReply.isTlsMismatch(failure);
+    }
+
+    /** Retries until the time is up, or until the server asks for a pause that would end long after that. */
+    public static Policy within(Duration limit) {
+        long end = System.nanoTime() + TimeUnit.NANOSECONDS.convert(limit);
+        return (failure, isFirstFailure) -> {
+            long leftNanos = end - System.nanoTime();
+            long askedMillis = failure instanceof ServerRefused refused ? refused.retryAfterMillis() : 0;
+            return isTransient(failure)
+                    && leftNanos >= 0
+                    && askedMillis <= TimeUnit.NANOSECONDS.toMillis(leftNanos) + Backoff.MAX_MILLIS;
+        };
+    }
+
+    /** Returns the first success. A refusal that a retry cannot change is thrown without asking the policy. */
+    public static <T> T run(Policy policy, Attempt<T> attempt) throws IOException, InterruptedException {
+        var backoff = new Backoff();
+        for (boolean isRetry = false; ; isRetry = true) {
+            try {
+                return attempt.run(isRetry);
+            } catch (IOException e) {
+                if (Thread.interrupted()) {
+                    throw new InterruptedException();
+                }
+                if ((e instanceof ServerRefused refused && !refused.isTransient()) || !policy.again(e, !isRetry)) {
+                    throw e;
+                }
+                TimeUnit.MILLISECONDS.sleep(backoff.nextMillis(e));
+            }
+        }
+    }
+}

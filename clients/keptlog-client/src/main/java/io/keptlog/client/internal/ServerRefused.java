@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client.internal;
+
+import java.io.IOException;
+import java.net.HttpURLConnection;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZonedDateTime;
+import java.time.format.DateTimeFormatter;
+import java.time.format.DateTimeParseException;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
+
+/** An error response with the code and reason from its body. */
+public final class ServerRefused extends IOException {
+    /** Too many requests, a proxy without its server, unavailable, timeout, no space. */
+    private static final Set<Integer> TRANSIENT = Set.of(429, 502, 503, 504, 507);
+
+    private final Answer answer;
+    private final JsonNode body;
+    private final String credentialsOrigin;
+    private final String httpsAdvice;
+
+    ServerRefused(Answer answer, String credentialsOrigin, String httpsAdvice) {
+        super("The server replied with status " + answer.status());
+        this.answer = answer;
+        this.body = parsed(answer);
+        this.credentialsOrigin = credentialsOrigin;
+        this.httpsAdvice = httpsAdvice;
+    }
+
+    private static JsonNode parsed(Answer answer) {
+        try {
+            return answer.json();
+        } catch (IOException e) {
+            // The response comes from a proxy and not from Keptlog, so there is only its status.
+            return Answer.NOTHING;
+        }
+    }
+
+    public Answer answer() {
+        return answer;
+    }
+
+    public int status() {
+        return answer.status();
+    }
+
+    /** Empty when the response does not come from Keptlog. */
+    public String code() {
+        return body.path("code").asString("");
+    }
+
+    public boolean isCode(String code) {
+        return code().equals(code);
+    }
+
+    /** Whether the consumer has never stored an offset for this partition. The topic exists. */
+    public boolean isNeverStored() {
+        return isCode("not_found");
+    }
+
+    /** Whether the partition was purged, or deleted and created again, since the request's context was read. */
+    public boolean isPurged() {
+        return isCode("history_unavailable");
+    }
+
+    public boolean isDamage() {
+        return isCode("partition_damaged");
+    }
+
+    /** The server's error object; empty when the response has none. */
+    public JsonNode error() {
+        return body.has("code") ? body : Answer.NOTHING;
+    }
+
+    /** Whether a retry may succeed. After a timeout the messages may already have been stored. */
+    public boolean isTransient() {
+        return TRANSIENT.contains(status()) && !isCode("partition_fenced");
+    }
+
+    /** Whether the response rules out that the request has changed anything. A proxy's 503 does not. */
+    public boolean changedNothing() {
+        if (!body.path("confirmations").isEmpty() || storedLines() > 0 || isCode("transient_not_committed")) {
+            return false;
+        }
+        boolean turnedAway =
+                status() == 507 || (status() == 503 && (retryAfterMillis() > 0 || isCode("partition_fenced")));
+        return status() < 500 || (turnedAway && !code().isEmpty());
+    }
+
+    /** The server's Retry-After; 0 when there is none. */
+    public long retryAfterMillis() {
+        String value =
+                answer.header("Retry-After").stream().findFirst().orElse("0").strip();
+        if (value.matches("\\d{1,6}")) {
+            return TimeUnit.SECONDS.toMillis(Long.parseLong(value));
+        }
+        try {
+            Instant time = ZonedDateTime.parse(value, DateTimeFormatter.RFC_1123_DATE_TIME)
+                    .toInstant();
+            return Math.max(0, Duration.between(Instant.now(), time).toMillis());
+        } catch (DateTimeParseException neitherSecondsNorDate) {
+            return 0;
+        }
+    }
+
+    /** How many lines of the request were stored before the error. */
+    public long storedLines() {
+        return body.path("stored_lines").asLong(0);
+    }
+
+    /** Why the line after the stored ones was refused, without its number in this request; null for other errors. */
+    public @Nullable String problemOfALine() {
+        String field = body.path("field").asString("");
+        return field.startsWith("lines[") ? body.path("reason").asString("").replace(field + ": ", "") : null;
+    }
+
+    @Override
+    public String getMessage() {
+        if (!code().isEmpty()) {
+            return code() + " (" + status() + "): " + body.path("reason").asString("")
+                    + (status() == HttpURLConnection.HTTP_UNAUTHORIZED ? " " + credentialsOrigin : "");
+        }
+        // Tomcat rejects plain http on a TLS port itself, with this text.
+        boolean needsTls = new String(answer.body(), StandardCharsets.ISO_8859_1).contains("requires TLS");
+        return super.getMessage() + (needsTls ? ": it uses https, not http. " + httpsAdvice : ".");
+    }
+}
