@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.Reply;
+import io.keptlog.system.harness.WorkGroup;
+import java.time.Duration;
+import java.util.stream.Stream;
+
+/** A group whose calls go to two brokers in turn, of which at most one owns the partition. */
+final class ClaimsThroughTwoBrokers {
+    private ClaimsThroughTwoBrokers() {}
+
+    static void check(Client first, Client second) {
+        first.createStream("work");
+        first.createTopic("work", "jobs", 2, "persisted");
+        first.createTopic("work", "dead", 1, "replicated");
+        String topic = Client.topic("work", "jobs");
+        WorkGroup one = WorkGroup.create(first, topic, "'dead_letter_topic': 'dead'");
+        WorkGroup other = one.as(second);
+        first.produce(topic, 0, "a", "b", "c");
+        first.produce(topic, 1, "d");
+
+        Reply claim = other.claim("partition_id=0&wait=60s").has("/events/0/text", "a");
+        one.say(claim, "extend", "{'lease': '1m'}").has("/lease_ms", 60_000);
+        one.say(claim, "ack", "").has("/stored_in", "ack_quorum");
+        other.say(claim, "ack", "").has("/stored_offset", 0);
+        other.say(one.claim("partition_id=0"), "release", "{'outcome': 'reject'}")
+                .expect(200);
+        second.get(Client.topic("work", "dead") + "/events?wait=60s").has("/events/0/text", "b");
+        first.storeOffset(topic, 0, "audit", 0).expect(204);
+        await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> {
+            one.get().has("/lag_messages", 2).has("/dead_letters", 1);
+            other.get().has("/lag_messages", 2).has("/dead_letters", 1);
+            assertThat(lag(first, second, one.name())).isEqualTo(2);
+            assertThat(lag(first, second, "audit")).isEqualTo(3);
+        });
+
+        other.post("/reset", "{'to': 'first'}").expect(204);
+        one.claim("partition_id=0").has("/events/0/text", "a");
+        other.set("'paused': true").expect(204);
+        one.claim("").expect(204);
+    }
+
+    private static double lag(Client first, Client second, String name) {
+        return Stream.of(first, second)
+                .flatMap(broker -> broker.get("/actuator/prometheus").text().lines())
+                .filter(line -> line.startsWith("keptlog_consumer_lag_messages{") && line.contains('"' + name + '"'))
+                .mapToDouble(line -> Double.parseDouble(line.substring(line.lastIndexOf(' ') + 1)))
+                .sum();
+    }
+}
