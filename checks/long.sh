@@ -25,6 +25,8 @@ try checks/histories.sh $((minutes * 60))
 try mvn -B -ntp -Pci verify -Dtest=ClaimHistoryTest -Dclaims.histories=$((minutes * 100)) -Dit.test=JobsUnderKillsIT -Dclaims.jobs=100000 -Dclaims.kills=5
 try checks/chaos.sh $((minutes * 60)) 3/3/2
 try FUZZ_SECONDS=$((minutes * 60)) checks/contract.sh
+# Each of six properties runs for so long.
+try mvn -B -ntp -Pquick test -Dtest=EventCursorPropertyTest,EventSplittingPropertyTest -Dkeptlog.fuzz.seconds=$((minutes * 2))
 try bench/scale.sh -Dit.test=ManyPartitionsIT,UnpluggedBookieIT
 try bench/handover.sh
 try checks/attacks.py

@@ -28,14 +28,24 @@ class DocumentedBlocksTest {
 
     /** The bash blocks of a document, top to bottom, and a test that names the document and runs them all. */
     private static final Map<String, String> RUN_WHOLE = Map.of(
-            "README.md", "system/ReadmeTourIT",
-            "docs/api.md", "system/DocumentedCommandsIT",
-            "docs/claims.md", "system/DocumentedCommandsIT",
-            "docs/command-line.md", "system/DocumentedCommandsIT",
-            "docs/live.md", "system/DocumentedCommandsIT",
-            "docs/migration.md", "system/DocumentedCommandsIT",
-            "docs/senders.md", "http/SendersTest",
-            "examples/README.md", "system/ExamplesIT");
+            "README.md",
+            "system/ReadmeTourIT",
+            "docs/api.md",
+            "system/DocumentedCommandsIT",
+            "docs/claims.md",
+            "system/DocumentedCommandsIT",
+            "docs/command-line.md",
+            "system/DocumentedCommandsIT",
+            "docs/events.md",
+            "system/DocumentedCommandsIT",
+            "docs/live.md",
+            "system/DocumentedCommandsIT",
+            "docs/migration.md",
+            "system/DocumentedCommandsIT",
+            "docs/senders.md",
+            "http/SendersTest",
+            "examples/README.md",
+            "system/ExamplesIT");
 
     /** Bash blocks that are run one by one: the document, the heading above, the test. */
     private static final Map<String, String> RUN_BY_HEADING = Map.of(

@@ -100,6 +100,35 @@ class ClusterHttpTest {
                 .has("/kept/guaranteed", false));
     }
 
+    @Test
+    void eventsWithAnIdempotencyKeyAreStoredOnceThroughEitherBrokerAndAfterOneHasLeft() {
+        String topic = client.newTopic(4);
+        String cursor = client.get(topic + "/events").expect(200).text("/cursor");
+        try (ConfigurableApplicationContext second = startBroker("second")) {
+            Client other = clientOf(second);
+            LocalCluster.awaitSyncedBookies(other, 3);
+            sendEvents(other, topic, 201);
+            sendEvents(client, topic, 200);
+            other.send("POST", topic + "/events?key=k0", "other", "Idempotency-Key", "0")
+                    .refused(422);
+            other.post(topic + "/partitions", "{'partitions_count': 1}").expect(200, 201, 204);
+            sendEvents(other, topic, 200);
+            assertThat(other.get(topic + "/events?cursor=" + cursor).json().findValuesAsString("key"))
+                    .hasSize(8)
+                    .contains("k7");
+        }
+        sendEvents(client, topic, 200);
+        assertThat(client.get(topic + "/events?wait=5s&cursor=" + cursor).at("/events"))
+                .hasSize(8);
+    }
+
+    private static void sendEvents(Client broker, String topic, int status) {
+        for (int i = 0; i < 8; i++) {
+            broker.send("POST", topic + "/events?key=k" + i, "body", "Idempotency-Key", "" + i)
+                    .expect(status);
+        }
+    }
+
     /** One of the two brokers owns the partition, and the other one forwards. */
     @Test
     void bothBrokersRefuseWhatIsMeantForAnEarlierIncarnationOrAnotherOffset() {

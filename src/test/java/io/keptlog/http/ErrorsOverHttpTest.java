@@ -30,14 +30,24 @@ import org.springframework.beans.factory.annotation.Autowired;
 class ErrorsOverHttpTest {
     /** Caused in tests of their own, because they need another set-up. */
     private static final Map<ErrorCode, Class<?>> ELSEWHERE = Map.of(
-            ErrorCode.TOO_MANY_IN_FLIGHT_WRITES, AdmissionTest.class,
-            ErrorCode.TOO_MANY_REQUESTS, AdmissionTest.class,
-            ErrorCode.TOO_MANY_LIVE_READERS, LiveReadingTest.class,
-            ErrorCode.DEFERRED_POLL_CAPACITY_EXCEEDED, LiveReadingTest.class,
-            ErrorCode.SERVER_BUSY, AdmissionTest.class,
-            ErrorCode.TOO_MANY_CONSUMER_OFFSETS, AdmissionTest.class,
-            ErrorCode.TOO_MANY_LOGIN_ATTEMPTS, LoginControllerTest.class,
-            ErrorCode.INTERNAL_ERROR, RefusalsTest.class);
+            ErrorCode.TOO_MANY_IN_FLIGHT_WRITES,
+            AdmissionTest.class,
+            ErrorCode.TOO_MANY_REQUESTS,
+            AdmissionTest.class,
+            ErrorCode.TOO_MANY_LIVE_READERS,
+            LiveReadingTest.class,
+            ErrorCode.DEFERRED_POLL_CAPACITY_EXCEEDED,
+            LiveReadingTest.class,
+            ErrorCode.SERVER_BUSY,
+            AdmissionTest.class,
+            ErrorCode.TOO_MANY_CONSUMER_OFFSETS,
+            AdmissionTest.class,
+            ErrorCode.TOO_MANY_LOGIN_ATTEMPTS,
+            LoginControllerTest.class,
+            ErrorCode.UPGRADE_IN_PROGRESS,
+            FormatGateTest.class,
+            ErrorCode.INTERNAL_ERROR,
+            RefusalsTest.class);
 
     /** In the contract's list, but nothing on one node causes them. {@link RefusalsTest} shows their format. */
     private static final Map<ErrorCode, String> NEVER_ON_ONE_NODE = Map.of(
@@ -243,6 +253,11 @@ class ErrorsOverHttpTest {
         way(ErrorCode.PRODUCER_FENCED, "Keptlog-Producer-Epoch", () -> {
             idempotent(72, 2, 0).expect(201);
             return idempotent(72, 1, 1);
+        });
+        way(ErrorCode.INVALID_CURSOR, "cursor", () -> root.get(topic + "/events?cursor=x"));
+        way(ErrorCode.IDEMPOTENCY_KEY_REUSED, "Idempotency-Key", () -> {
+            root.send("POST", topic + "/events", "a", "Idempotency-Key", "k").expect(201);
+            return root.send("POST", topic + "/events", "b", "Idempotency-Key", "k");
         });
         way(
                 ErrorCode.OFFSET_MISMATCH,

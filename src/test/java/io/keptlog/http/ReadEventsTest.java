@@ -128,6 +128,20 @@ class ReadEventsTest extends EventsFixture {
     }
 
     @Test
+    void beyond256PartitionsTheReaderNamesOne() {
+        topic = root.newTopic(256);
+        Reply all = read("");
+        assertThat(root.get(topic + "/events", "Accept", Client.NDJSON, "Last-Event-ID", all.text("/cursor"))
+                        .header("Keptlog-Cursor"))
+                .isEqualTo(all.text("/cursor"));
+        root.post(topic + "/partitions", "{'partitions_count': 1}").expect(200, 201, 204);
+        sendTo(256, "a");
+        root.get(topic + "/events?cursor=" + all.text("/cursor")).refused(400).has("/field", "partition_id");
+        assertThat(texts(after(all, "&partition_id=256"))).containsExactly("a");
+        root.delete(topic).expect(204);
+    }
+
+    @Test
     void aWaitEndsWithAnEventInAnyPartitionEvenANewOne() throws Exception {
         topic = root.newTopic(2);
         Reply start = read("");

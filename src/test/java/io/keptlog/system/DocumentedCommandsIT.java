@@ -108,6 +108,11 @@ class DocumentedCommandsIT {
                 .containsPattern("\"count\": ?2");
     }
 
+    @Test
+    void eventsAreSentRetriedAndRead() throws Exception {
+        assertThat(seen("docs/events.md")).contains("try 2: 200");
+    }
+
     /** What ends only when somebody ends it is read up to its first heartbeat, and must still be running then. */
     @Test
     void readingLiveShowsWhatIsThereAndWhatComes() throws Exception {
