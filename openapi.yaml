@@ -6997,6 +6997,12 @@ components:
         id:
           type: integer
           format: int32
+        idempotency_reach:
+          type: integer
+          format: uint64
+          description: "Microseconds. How far back retries are recognised: idempotency_window,\
+            \ or less if memory was short."
+          minimum: 0
         max_topic_size:
           type: integer
           format: uint64
@@ -7019,6 +7025,10 @@ components:
           additionalProperties:
             $ref: "#/components/schemas/OptionReply"
           description: "All options in effect, by key."
+        original_size:
+          type: string
+          description: What the size would be without stored_compression.
+          example: 1.2 MB
         partitions:
           type: array
           items:
@@ -7033,6 +7043,7 @@ components:
             \ in a cluster."
         size:
           type: string
+          description: As stored.
           example: 1.2 MB
     TopicPermissions:
       type: object
@@ -7081,6 +7092,10 @@ components:
           additionalProperties:
             $ref: "#/components/schemas/OptionReply"
           description: "All options in effect, by key."
+        original_size:
+          type: string
+          description: What the size would be without stored_compression.
+          example: 1.2 MB
         partitions_count:
           type: integer
           format: int32
@@ -7091,6 +7106,7 @@ components:
             \ in a cluster."
         size:
           type: string
+          description: As stored.
           example: 1.2 MB
     UpdateGroup:
       type: object

@@ -286,7 +286,9 @@ class TopicController {
             int id,
             @Schema(description = "Microseconds since the epoch.") U64 createdAt,
             @Schema(example = "events") String name,
-            @Schema(example = "1.2 MB") String size,
+            @Schema(description = "As stored.", example = "1.2 MB") String size,
+            @Schema(description = "What the size would be without stored_compression.", example = "1.2 MB")
+                    String originalSize,
             @Schema(description = "Retention in microseconds. 18446744073709551615: unlimited.") U64 messageExpiry,
             @Schema(example = "none") String compressionAlgorithm,
             @Schema(description = "Bytes. 18446744073709551615: unlimited.") U64 maxTopicSize,
@@ -301,6 +303,7 @@ class TopicController {
                     new U64(view.entry().createdAtMicros()),
                     view.entry().name(),
                     WireValues.size(view.sizeBytes()),
+                    WireValues.size(view.originalSizeBytes()),
                     new U64(view.entry().options().messageExpiryMicros()),
                     view.entry().options().compression().wireName(),
                     new U64(view.entry().options().maxTopicSizeBytes()),

@@ -7,6 +7,7 @@ import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionContext;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.IdempotencyWindow;
@@ -152,6 +153,7 @@ public final class CatalogService {
         CatalogLookup.requireName(name, ErrorCode.INVALID_TOPIC_NAME);
         requirePartitionsCount(partitionsCount, 0);
         TopicOptions options = TopicOption.forCreation(settings, (int) partitionsCount);
+        requireReadableByAll(options);
         CatalogChange.TopicCreated created = creator.create((state, incarnations) -> {
             StreamEntry parent = CatalogLookup.stream(state, stream, Missing.SPECIFIC);
             requireFree(parent, name, ABSENT);
@@ -178,11 +180,18 @@ public final class CatalogService {
         CatalogChange.TopicUpdated updated = catalog.change(state -> {
             TopicEntry current = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
             TopicOptions options = TopicOption.forUpdate(current.options(), settings);
+            requireReadableByAll(options);
             String newName = name == null ? current.name() : name;
             requireFree(CatalogLookup.stream(state, stream, Missing.SPECIFIC), newName, current.id());
             return new CatalogChange.TopicUpdated(current.streamId(), current.id(), newName, options);
         });
         return topic(new Identifier.Numeric(updated.streamId()), new Identifier.Numeric(updated.topicId()));
+    }
+
+    private void requireReadableByAll(TopicOptions options) {
+        if (options.storedCompression() != StoredCompression.NONE) {
+            new FormatGate(catalog).require("Compressed topics");
+        }
     }
 
     private static void requireFree(StreamEntry stream, String name, int ownId) {
@@ -376,6 +385,13 @@ public final class CatalogService {
             return partitions.stream().mapToLong(PartitionView::sizeBytes).sum();
         }
 
+        /** The size without compression. */
+        public long originalSizeBytes() {
+            return partitions.stream()
+                    .mapToLong(PartitionView::originalSizeBytes)
+                    .sum();
+        }
+
         public long messages() {
             return partitions.stream().mapToLong(PartitionView::messages).sum();
         }
@@ -407,6 +423,7 @@ public final class CatalogService {
             int segments,
             long currentOffset,
             long sizeBytes,
+            long originalSizeBytes,
             long messages,
             long keysDroppedMicros) {}
 
@@ -432,7 +449,7 @@ public final class CatalogService {
         PartitionContext context = PartitionContext.of(spec);
         LogStatus status = openLogs.statusNow(spec);
         return status == null
-                ? new PartitionView(partition.id(), partition.createdAtMicros(), context, 0, 0, 0, 0, 0)
+                ? new PartitionView(partition.id(), partition.createdAtMicros(), context, 0, 0, 0, 0, 0, 0)
                 : new PartitionView(
                         partition.id(),
                         partition.createdAtMicros(),
@@ -440,6 +457,7 @@ public final class CatalogService {
                         status.segments(),
                         Math.max(0, status.visibleEnd() - 1),
                         status.sizeBytes(),
+                        status.sizeBytes() + status.savedBytes(),
                         Math.max(0, status.visibleEnd() - status.firstOffset()),
                         status.keysDroppedMicros());
     }

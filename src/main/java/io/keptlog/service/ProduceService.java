@@ -14,6 +14,7 @@ import io.keptlog.domain.PartitionContext;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.ServiceObserver;
+import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
@@ -130,7 +131,12 @@ public final class ProduceService {
      * @param level what this request waits for: the policy or more
      * @param byKey whether a key chose the partition, so that the producer cannot know which of its sequence numbers are used there
      */
-    public record Route(PartitionSpec partition, Durability policy, Durability level, boolean byKey) {}
+    public record Route(
+            PartitionSpec partition,
+            Durability policy,
+            Durability level,
+            boolean byKey,
+            StoredCompression compression) {}
 
     /** How messages with used sequence numbers compare with those that are stored, from best to worst. */
     public enum Content {
@@ -168,7 +174,8 @@ public final class ProduceService {
                 partition,
                 policy,
                 wanted == null ? policy : policy.atLeast(wanted),
-                partitioning instanceof Partitioning.MessagesKey);
+                partitioning instanceof Partitioning.MessagesKey,
+                entry.options().storedCompression());
     }
 
     /**
@@ -245,7 +252,8 @@ public final class ProduceService {
         return append(route, batch, Deadline.in(writeTimeout));
     }
 
-    private Pending append(Route route, MessageBatch batch, Deadline deadline) {
+    private Pending append(Route route, MessageBatch messages, Deadline deadline) {
+        MessageBatch batch = messages.storedWith(route.compression());
         long start = System.nanoTime();
         PartitionLog log = openLogs.require(route.partition(), deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED);
         IdempotentAppend.Result result = batch.producer() == null

@@ -6,6 +6,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.Quantities;
+import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.catalog.IdempotencyWindow;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions.Compression;
@@ -37,7 +38,7 @@ public enum TopicOption {
             OptionKind.STRING,
             true,
             "none or gzip",
-            "Stored and reported; no compression is applied.",
+            "Stored and reported, but not applied; stored_compression compresses.",
             text -> Compression.parse(text).map(Compression::wireName),
             o -> o.compression().wireName()),
     MESSAGE_EXPIRY(
@@ -121,7 +122,14 @@ public enum TopicOption {
             "a duration from 1 second to 30 days such as \"24h\", microseconds, or 0 for the server's default",
             "How long a request that sends events is recognised by its Idempotency-Key.",
             text -> Quantities.micros(text).flatMap(TopicOption::idempotencyWindow),
-            o -> Long.toString(TimeUnit.SECONDS.toMicros(IdempotencyWindow.seconds(o))));
+            o -> Long.toString(TimeUnit.SECONDS.toMicros(IdempotencyWindow.seconds(o)))),
+    STORED_COMPRESSION(
+            OptionKind.STRING,
+            true,
+            "none, lz4 or zstd",
+            "How new messages are compressed in storage: none, lz4 or zstd. Readers get the bytes that were sent.",
+            text -> StoredCompression.parse(text).map(StoredCompression::wireName),
+            o -> o.storedCompression().wireName());
 
     private static final int OPTION_KEY_MAX_BYTES = 255;
     /** All keys and values of one request. */
@@ -235,6 +243,10 @@ public enum TopicOption {
         }
         IdempotencyWindow.store(
                 explicit, TimeUnit.MICROSECONDS.toSeconds(Long.parseLong(value(values, IDEMPOTENCY_WINDOW))));
+        explicit.removeIf(stored -> stored.startsWith(TopicOptions.STORED_COMPRESSION));
+        if (!value(values, STORED_COMPRESSION).equals(StoredCompression.NONE.wireName())) {
+            explicit.add(TopicOptions.STORED_COMPRESSION + value(values, STORED_COMPRESSION));
+        }
         return build(values, explicit);
     }
 

@@ -33,9 +33,9 @@ public interface PartitionLog {
      * Reads messages in order, starting at {@code fromOffset}.
      *
      * @param maxMessages at least 1
-     * @param maxBytes no message is added after this many stored bytes; the first message is returned whatever its size
+     * @param maxBytes no message is added after this many bytes of uncompressed records; the first message is returned whatever its size
      * @throws io.keptlog.domain.KeptlogException PARTITION_DAMAGED when the start lies in a damaged range; PARTITION_NOT_FOUND when the
-     *     log was deleted
+     *     log was deleted; SERVER_BUSY when there is no memory for the first message
      */
     Slice read(long fromOffset, int maxMessages, long maxBytes, Visibility visibility);
 
@@ -137,6 +137,7 @@ public interface PartitionLog {
      * @param persistedEnd everything before it is on stable storage
      * @param segments at least 1
      * @param sizeBytes size of all frames, without preallocated space
+     * @param savedBytes how much larger they would be without compression
      * @param keysDroppedMicros append time of the newest idempotency key that was forgotten early for lack of memory; 0 if none was
      */
     record LogStatus(
@@ -149,7 +150,8 @@ public interface PartitionLog {
             long sizeBytes,
             AtRisk atRisk,
             State state,
-            long keysDroppedMicros) {
+            long keysDroppedMicros,
+            long savedBytes) {
         public LogStatus(
                 long firstOffset,
                 long endOffset,
@@ -160,7 +162,7 @@ public interface PartitionLog {
                 long sizeBytes,
                 AtRisk atRisk,
                 State state) {
-            this(firstOffset, endOffset, visibleEnd, persistedEnd, epoch, segments, sizeBytes, atRisk, state, 0);
+            this(firstOffset, endOffset, visibleEnd, persistedEnd, epoch, segments, sizeBytes, atRisk, state, 0, 0);
         }
 
         public LogStatus withKeysDropped(long micros) {
@@ -174,7 +176,8 @@ public interface PartitionLog {
                     sizeBytes,
                     atRisk,
                     state,
-                    micros);
+                    micros,
+                    savedBytes);
         }
 
         /** Whether the log can be read and written. */

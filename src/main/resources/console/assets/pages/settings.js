@@ -34,6 +34,8 @@ function options(frame, again) {
       ['Topic ID', String(topic.id)],
       ['Created', format.created(topic.created_at)],
       ['Partitions', format.count(topic.partitions_count)],
+      ['Stored size', format.size(topic.size)],
+      ['Size before compression', format.size(topic.original_size ?? topic.size)],
       ...Object.entries(topic.options).map(([key, option]) => [TOPIC_OPTIONS[key]?.label ?? capitalized(spaced(key)), text(key, option)]),
     ]),
   );
@@ -89,17 +91,19 @@ function addPartitions({at}, again) {
 function edit({topic, at}, again) {
   const time = format.retention(topic.message_expiry);
   const size = format.limitBytes(topic.max_topic_size);
+  const compression = topic.options.stored_compression?.value ?? 'none';
   dialog('Edit the topic', (close) =>
     form(
       [
         field('Name', input('name', {required: true, ...NOT_AN_ID, value: topic.name})),
         field('Retention time', input('message_expiry', {placeholder: time, ...WITH_UNIT}), `Currently ${time}. Examples: 7 days, 12 hours, unlimited. Leave it empty to keep the current value.`),
         field('Retention size', input('max_topic_size', {placeholder: size}), `Currently ${size}. At least one segment, which is ${format.bytes(topic.options.segment_size.value)}. Examples: 10 GiB, unlimited. Leave it empty to keep the current value.`),
+        field(TOPIC_OPTIONS.stored_compression.label, input('stored_compression', {placeholder: compression}), `Currently ${compression}. One of ${TOPIC_OPTIONS.stored_compression.hint} Leave it empty to keep the current value.`),
         h('p', {class: 'hint'}, RETENTION_LIMITS, ' The other settings cannot be changed after the topic has been created.'),
       ],
       'Save',
       async (values) => {
-        const named = ['message_expiry', 'max_topic_size'].map((k) => [k, values[k].trim()]).filter(([, v]) => v !== '');
+        const named = ['message_expiry', 'max_topic_size', 'stored_compression'].map((k) => [k, values[k].trim()]).filter(([, v]) => v !== '');
         await put(at, {name: values.name, ...(named.length > 0 ? {options: Object.fromEntries(named)} : {})});
         close();
         notice('The topic was changed.');

@@ -29,7 +29,8 @@ class TopicControllerTest {
         "preallocate_segments",
         "partition_resize_policy",
         "replication_factor",
-        "idempotency_window"
+        "idempotency_window",
+        "stored_compression"
     };
 
     @Autowired
@@ -56,6 +57,7 @@ class TopicControllerTest {
                         "created_at",
                         "name",
                         "size",
+                        "original_size",
                         "message_expiry",
                         "compression_algorithm",
                         "max_topic_size",

@@ -16,6 +16,17 @@ public final class InMemoryCatalog implements Catalog {
     private final List<CatalogChange> changes = new ArrayList<>();
     private final List<Fault> faults = new CopyOnWriteArrayList<>();
     private volatile @Nullable String damage;
+    private volatile boolean upgrading;
+
+    /** Acts like a cluster that still has a broker of an earlier release, or no longer. */
+    public void upgrading(boolean value) {
+        upgrading = value;
+    }
+
+    @Override
+    public boolean usesNewestFormat() {
+        return !upgrading;
+    }
 
     @Override
     public CatalogState state() {

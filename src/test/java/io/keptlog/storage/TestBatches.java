@@ -11,6 +11,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -69,6 +70,20 @@ public final class TestBatches {
             byte[] payload = new byte[random.nextInt(maxPayloadBytes + 1)];
             random.nextBytes(payload);
             records.add(record(random.nextLong(), payload));
+        }
+        return records;
+    }
+
+    /** Records whose payloads repeat a few words, so that they can be compressed. */
+    public static List<byte[]> textRecords(Random random, int count, int payloadBytes) {
+        List<byte[]> records = new ArrayList<>();
+        for (int i = 0; i < count; i++) {
+            var text = new StringBuilder();
+            while (text.length() < payloadBytes) {
+                text.append("the order was paid: ").append(random.nextInt(1_000));
+            }
+            records.add(
+                    record(random.nextLong(), text.substring(0, payloadBytes).getBytes(StandardCharsets.UTF_8)));
         }
         return records;
     }

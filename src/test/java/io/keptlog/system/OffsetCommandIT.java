@@ -74,7 +74,7 @@ class OffsetCommandIT {
             assertThat(run(0, "consume s t --consumer c")).containsExactly("a", "b");
             assertThat(run(0, "topic create s z -c compression_algorithm=gzip"))
                     .asString()
-                    .contains("does not compress");
+                    .contains("set stored_compression");
             assertThat(run(0, "topic show s z -o text")).asString().contains("gzip (not applied)");
             assertThat(run(1, "produce s empty " + lines)).asString().contains("has no partitions");
         }

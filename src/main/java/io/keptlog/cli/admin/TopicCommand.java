@@ -120,7 +120,8 @@ public final class TopicCommand {
 
     private static void warnOfCompression(@Nullable Map<String, String> options) {
         if (options != null && !options.getOrDefault(COMPRESSION, "none").equalsIgnoreCase("none")) {
-            System.err.println("Note: " + COMPRESSION + " is only remembered. Keptlog does not compress messages.");
+            System.err.println("Note: " + COMPRESSION
+                    + " is only remembered. To compress messages, set stored_compression to lz4 or zstd.");
         }
     }
 
@@ -216,8 +217,16 @@ public final class TopicCommand {
         JsonNode options = resource.path("options");
         return Output.heading(kind + " " + resource.path("name").asString(), resource) + "\n"
                 + Output.count(resource.path("messages_count").asLong(0), "message") + ", "
-                + Output.size(resource.path("size")) + "\n\n"
+                + sizes(resource) + "\n\n"
                 + (options.isEmpty() ? "" : OPTIONS.text(options.properties(), TopicCommand::optionRow) + "\n\n");
+    }
+
+    private static String sizes(JsonNode resource) {
+        JsonNode stored = resource.path("size");
+        JsonNode original = resource.path("original_size");
+        return original.isMissingNode() || original.equals(stored)
+                ? Output.size(stored)
+                : Output.size(stored) + " stored, " + Output.size(original) + " before compression";
     }
 
     private static List<String> optionRow(Map.Entry<String, JsonNode> option) {

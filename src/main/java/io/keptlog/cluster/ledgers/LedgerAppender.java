@@ -4,15 +4,17 @@ package io.keptlog.cluster.ledgers;
 import io.keptlog.cluster.ledgers.PendingAppend.Answer;
 import io.keptlog.cluster.ledgers.StoredFrame.Place;
 import io.keptlog.cluster.support.ClusterErrors;
-import io.keptlog.cluster.support.SharedBytes;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.SharedBytes;
 import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.SyncTarget;
 import io.keptlog.storage.TailWatch;
+import io.keptlog.storage.frame.BlockTable;
+import io.keptlog.storage.frame.FrameBody;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.FrameHeader;
 import io.keptlog.storage.producer.ProducerStates;
@@ -72,6 +74,9 @@ final class LedgerAppender implements AddEntryCallback {
     // Guarded by the lock; the volatile fields are read without it.
     private FrameChain submitted;
     private FrameChain confirmed;
+    /** See {@link StoredFrame#savedTotal}. */
+    private long submittedSaved;
+
     private final ProducerStates confirmedProducers;
     /** It has no idempotency keys: those are too many for two copies, so a batch waits while its key is in flight. */
     private ProducerStates submittedProducers;
@@ -126,6 +131,7 @@ final class LedgerAppender implements AddEntryCallback {
         this.incarnation = incarnation;
         this.epoch = epoch;
         this.submitted = tail;
+        this.submittedSaved = reader.savedTotal();
         this.confirmed = tail;
         this.confirmedEnd = tail.endOffset();
         this.confirmedProducers = producers;
@@ -260,12 +266,15 @@ final class LedgerAppender implements AddEntryCallback {
                 batch.bodyCrc(),
                 batch.producer(),
                 batch.expectedOffset(),
-                batch.idempotencyKey());
+                batch.idempotencyKey(),
+                batch.compression());
     }
 
     private Submission submit(MessageBatch batch, Deadline deadline) {
         MessageBatch framed = framed(batch);
-        int length = framed.bytes().length;
+        // A small batch may share a frame, so it is compressed later, under the lock.
+        FrameBody early = SharedFrame.accepts(batch) ? null : FrameBody.of(framed);
+        int length = (early == null ? framed.bytes() : early.bytes()).length;
         budget.reserve(length);
         boolean accepted = false;
         lock.lock();
@@ -297,8 +306,9 @@ final class LedgerAppender implements AddEntryCallback {
                 }
                 if (batch.mayBeStoredAt(submitted.endOffset())) {
                     var answer = new Answer();
+                    FrameBody body = early == null ? FrameBody.of(framed) : early;
                     accepted = true;
-                    send(framed, time, length, answer);
+                    send(framed, body, time, length, answer);
                     return new Submission(answer, 0, null);
                 }
                 awaitTaken(batch, deadline);
@@ -333,19 +343,19 @@ final class LedgerAppender implements AddEntryCallback {
         }
         shared = null;
         if (state == State.OPEN) {
-            send(frame.framed(), appendTimeMicros(), frame.reservedBytes, frame.answer);
+            MessageBatch all = frame.framed();
+            send(all, FrameBody.of(all), appendTimeMicros(), frame.reservedBytes, frame.answer);
         } else {
             budget.giveBack(frame.reservedBytes);
             frame.answer.completeExceptionally(refusal());
         }
     }
 
-    /** @param batch its array is the frame, and must not be changed afterwards */
-    private void send(MessageBatch batch, long time, int reservedBytes, Answer answer) {
-        MemorySegment bytes = MemorySegment.ofArray(batch.bytes());
+    /** @param body its array is the frame, and must not be changed afterwards */
+    private void send(MessageBatch batch, FrameBody body, long time, int reservedBytes, Answer answer) {
         var header = new FrameHeader(
-                batch.bodyLength(),
-                batch.bodyCrc(),
+                body.length(),
+                body.crc(),
                 submitted.endOffset(),
                 time,
                 batch.count(),
@@ -355,7 +365,11 @@ final class LedgerAppender implements AddEntryCallback {
                 confirmed.endOffset(),
                 batch.producer(),
                 false,
-                batch.idempotencyKey());
+                batch.idempotencyKey(),
+                body.compression());
+        submittedSaved += BlockTable.savedBytes(header, MemorySegment.ofArray(body.bytes()));
+        byte[] entry = StoredFrame.entry(body.bytes(), submittedSaved);
+        MemorySegment bytes = MemorySegment.ofArray(entry);
         int crc = header.write(bytes, 0, header.baseOffset());
         var append = new PendingAppend(bytes, header, submitted.after(header, crc), generation, answer);
         submitted = append.after;
@@ -365,7 +379,7 @@ final class LedgerAppender implements AddEntryCallback {
         } else {
             keysInFlight.add(header.idempotencyKey().high());
         }
-        ByteBuf buffer = budget.counted(batch.bytes(), reservedBytes);
+        ByteBuf buffer = budget.counted(entry, reservedBytes);
         try {
             ledger.asyncAddEntry(buffer, batch.count(), this, append);
         } finally {
@@ -493,6 +507,7 @@ final class LedgerAppender implements AddEntryCallback {
         sendShared();
         if (state == State.DRAINING && inFlight == 0) {
             submitted = confirmed;
+            submittedSaved = reader.savedTotal();
             generation = interceptor.generation();
             submittedProducers = new ProducerStates(confirmedProducers.list());
             state = State.STALLED;

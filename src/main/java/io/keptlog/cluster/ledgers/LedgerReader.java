@@ -2,24 +2,26 @@
 package io.keptlog.cluster.ledgers;
 
 import io.keptlog.cluster.ledgers.StoredFrame.Place;
-import io.keptlog.cluster.support.SharedBytes;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.Offsets;
+import io.keptlog.domain.SharedBytes;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.PartitionLog.ActiveSegment;
 import io.keptlog.storage.PartitionLog.SealedSegment;
 import io.keptlog.storage.PartitionLog.Segments;
 import io.keptlog.storage.frame.FrameChain;
+import io.keptlog.storage.frame.InflatedBlocks;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
@@ -39,6 +41,7 @@ final class LedgerReader implements AutoCloseable {
     private final OffsetLocator locator;
     private final RecentFrames recent;
     private final SharedBytes.Share unread;
+    private final InflatedBlocks inflated;
     private final Map<Long, End> ends = new ConcurrentHashMap<>();
     private volatile Tail tail;
 
@@ -46,7 +49,7 @@ final class LedgerReader implements AutoCloseable {
     private volatile long oldestLedger;
 
     /** The last confirmed entry and the end of its frame. */
-    private record Tail(Place place, long endOffset) {}
+    private record Tail(Place place, long endOffset, long savedTotal) {}
 
     /**
      * Reads the last entry to find the end of the log.
@@ -66,14 +69,15 @@ final class LedgerReader implements AutoCloseable {
         this.locator = new OffsetLocator(reader, memory.recent());
         this.recent = new RecentFrames(memory.recent());
         this.unread = memory.unread().share();
+        this.inflated = memory.inflated();
         Map.Entry<Long, Long> last = entries.get().lastEntry();
         if (last == null) {
             openedAt = endIfEmpty;
-            tail = new Tail(Place.NONE, openedAt.endOffset());
+            tail = new Tail(Place.NONE, openedAt.endOffset(), 0);
         } else {
             StoredFrame frame = reader.one(last.getKey(), last.getValue() - 1, deadline);
             openedAt = frame.chain();
-            tail = new Tail(frame.place(), openedAt.endOffset());
+            tail = new Tail(frame.place(), openedAt.endOffset(), frame.savedTotal());
         }
         recent.open();
     }
@@ -91,7 +95,26 @@ final class LedgerReader implements AutoCloseable {
     void confirmed(StoredFrame frame) {
         recent.add(frame);
         locator.seen(frame);
-        tail = new Tail(frame.place(), frame.endOffset());
+        tail = new Tail(frame.place(), frame.endOffset(), frame.savedTotal());
+    }
+
+    /** {@link StoredFrame#savedTotal} of the last confirmed entry. */
+    long savedTotal() {
+        return tail.savedTotal();
+    }
+
+    /** The bytes that compression has saved before the frame with this offset. Reads nothing in a log that was never compressed. */
+    long savedBefore(long offset) {
+        Tail last = tail;
+        if (last.savedTotal() == 0 || offset >= last.endOffset()) {
+            return last.savedTotal();
+        }
+        var saved = new AtomicLong();
+        scan(offset, last.endOffset(), deadline(), frame -> {
+            saved.set(frame.savedBefore());
+            return 0;
+        });
+        return saved.get();
     }
 
     /** The last confirmed entry. */
@@ -174,7 +197,7 @@ final class LedgerReader implements AutoCloseable {
             long epoch,
             Gap.Reason why) {
         Gap gap = fromOffset < firstOffset ? new Gap(fromOffset, firstOffset, why) : null;
-        var slice = new SliceBuilder(Math.max(fromOffset, firstOffset), maxMessages, maxBytes, unread);
+        var slice = new SliceBuilder(Math.max(fromOffset, firstOffset), maxMessages, maxBytes, unread, inflated);
         try {
             fill(slice, visibleEnd);
         } catch (RuntimeException e) {
@@ -193,7 +216,7 @@ final class LedgerReader implements AutoCloseable {
             } else {
                 scan(slice.nextOffset(), visibleEnd, deadline, frame -> {
                     slice.add(frame);
-                    return slice.full() ? 0 : 1 + slice.bytesLeft() / frame.lengthBytes();
+                    return slice.full() ? 0 : 1 + slice.bytesLeft() / frame.originalLengthBytes();
                 });
             }
         }

@@ -3,20 +3,27 @@ package io.keptlog.cluster.ledgers;
 
 import io.keptlog.domain.Durability.AtRisk;
 import io.keptlog.domain.Durability.Visibility;
+import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.SyncTarget;
 import java.util.NavigableMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The log of a partition on its owner. Reads are the same whether or not the owner can also write. Everything visible is persisted. */
 public abstract class OwnedLog implements PartitionLog, LedgerSyncTarget, AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(OwnedLog.class);
+
     final LedgerReader reader;
     private final PartitionSpec spec;
     private final long epoch;
     private volatile long firstOffset;
     private volatile Gap.Reason trimReason;
+    /** The bytes that compression has saved in messages that are deleted. */
+    private volatile long savedBeforeFirst;
 
     /**
      * @param trimReason why the messages before the first offset were deleted
@@ -27,6 +34,7 @@ public abstract class OwnedLog implements PartitionLog, LedgerSyncTarget, AutoCl
         this.epoch = epoch;
         this.firstOffset = firstOffset;
         this.trimReason = trimReason;
+        this.savedBeforeFirst = savedBefore(firstOffset);
     }
 
     @Override
@@ -46,6 +54,20 @@ public abstract class OwnedLog implements PartitionLog, LedgerSyncTarget, AutoCl
     void trimmed(long newFirstOffset, Gap.Reason reason) {
         firstOffset = newFirstOffset;
         trimReason = reason;
+        savedBeforeFirst = savedBefore(newFirstOffset);
+    }
+
+    /** A number that is only displayed must not keep the log from being opened or trimmed. */
+    private long savedBefore(long offset) {
+        try {
+            return reader.savedBefore(offset);
+        } catch (KeptlogException e) {
+            LOG.warn(
+                    "partition {}: its original size is shown too small, because its first frame cannot be read: {}",
+                    spec.ref(),
+                    e.reason());
+            return reader.savedTotal();
+        }
     }
 
     /** Ledger → number of confirmed entries, oldest first, without empty ledgers. */
@@ -71,7 +93,8 @@ public abstract class OwnedLog implements PartitionLog, LedgerSyncTarget, AutoCl
     LogStatus status(long sizeBytes, LogStatus.State state) {
         long end = persistedEnd();
         int ledgers = Math.max(1, entries().size());
-        return new LogStatus(firstOffset, end, end, end, epoch, ledgers, sizeBytes, AtRisk.NOTHING, state);
+        long saved = Math.max(0, reader.savedTotal() - savedBeforeFirst);
+        return new LogStatus(firstOffset, end, end, end, epoch, ledgers, sizeBytes, AtRisk.NOTHING, state, 0, saved);
     }
 
     @Override

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ledgers;
 
-import io.keptlog.cluster.support.SharedBytes;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.SharedBytes;
+import io.keptlog.storage.frame.InflatedBlocks;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
@@ -12,7 +13,7 @@ import java.util.concurrent.atomic.AtomicInteger;
  *
  * @param recent see {@link LedgerReader}
  */
-public record ReadMemory(FrameMemory recent, SharedBytes arriving, SharedBytes unread) {
+public record ReadMemory(FrameMemory recent, SharedBytes arriving, SharedBytes unread, InflatedBlocks inflated) {
     /** The newest frames that a partition keeps in memory for readers at its end; less if many partitions share the memory. */
     private static final long RECENT_FRAMES_MAX_BYTES = 4L << 20;
 
@@ -20,10 +21,13 @@ public record ReadMemory(FrameMemory recent, SharedBytes arriving, SharedBytes u
 
     static ReadMemory of(long bytesForEach) {
         return new ReadMemory(
-                new FrameMemory(bytesForEach), new SharedBytes(bytesForEach), new SharedBytes(bytesForEach));
+                new FrameMemory(bytesForEach),
+                new SharedBytes(bytesForEach),
+                new SharedBytes(bytesForEach),
+                new InflatedBlocks());
     }
 
-    /** Three sixteenths of the heap. */
+    /** Three sixteenths of the heap, and the cache of inflated blocks. */
     public static ReadMemory ofHeap() {
         return of(Runtime.getRuntime().maxMemory() / HEAP_PART);
     }

@@ -46,6 +46,7 @@ final class SharedFrame {
         batches.forEach(batch -> frame.put(batch.bytes(), batch.bodyOffset(), batch.bodyLength()));
         int crc = FrameHeader.bodyCrc(MemorySegment.ofArray(frame.array()), 0, bodyLength);
         return new MessageBatch(
-                frame.array(), FrameHeader.HEADER_BYTES, bodyLength, count, crc, null, MessageBatch.ANY_OFFSET);
+                        frame.array(), FrameHeader.HEADER_BYTES, bodyLength, count, crc, null, MessageBatch.ANY_OFFSET)
+                .storedWith(batches.getLast().compression());
     }
 }

@@ -1,14 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ledgers;
 
-import io.keptlog.cluster.support.SharedBytes;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Offsets;
+import io.keptlog.domain.SharedBytes;
+import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.message.RecordLayout;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.domain.message.Slice.RecordRun;
+import io.keptlog.storage.frame.BlockTable;
 import io.keptlog.storage.frame.FrameHeader;
+import io.keptlog.storage.frame.InflatedBlocks;
+import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.zip.DataFormatException;
 import org.jspecify.annotations.Nullable;
 
 /** Collects the messages of one read. */
@@ -18,16 +26,18 @@ final class SliceBuilder {
     private final int maxMessages;
     private final long maxBytes;
     private final SharedBytes.Share memory;
+    private final InflatedBlocks inflated;
     private int count;
     private long bytes;
     private long held;
     private boolean outOfMemory;
 
-    SliceBuilder(long startOffset, int maxMessages, long maxBytes, SharedBytes.Share memory) {
+    SliceBuilder(long startOffset, int maxMessages, long maxBytes, SharedBytes.Share memory, InflatedBlocks inflated) {
         this.startOffset = startOffset;
         this.maxMessages = maxMessages;
         this.maxBytes = maxBytes;
         this.memory = memory;
+        this.inflated = inflated;
     }
 
     long nextOffset() {
@@ -44,24 +54,52 @@ final class SliceBuilder {
 
     /** Takes what fits from a frame that holds {@link #nextOffset}. */
     void add(StoredFrame frame) {
-        if (!memory.tryTake(frame.lengthBytes())) {
-            if (count == 0) {
-                throw ReadMemory.noMemory();
+        FrameHeader header = frame.header();
+        MemorySegment body = header.body(frame.bytes());
+        if (header.compression() == StoredCompression.NONE) {
+            if (reserve(frame.lengthBytes())) {
+                take(header, body, header.baseOffset());
             }
-            outOfMemory = true;
             return;
         }
-        held += frame.lengthBytes();
-        long at = FrameHeader.HEADER_BYTES;
-        long end = at + frame.header().bodyLength();
-        for (long skip = nextOffset() - frame.baseOffset(); skip > 0; skip--) {
-            at += frame.bytes().get(FrameHeader.U32, at + RecordLayout.LENGTH);
+        try {
+            BlockTable table = inflated.table(header, body);
+            for (int block = table.blockOf(nextOffset());
+                    block < table.blocks() && !full() && reserve(table.originalLength(block));
+                    block++) {
+                take(header, inflated.records(table, body, block), table.firstOffset(block));
+            }
+        } catch (DataFormatException e) {
+            throw new KeptlogException(
+                    ErrorCode.PARTITION_DAMAGED,
+                    "The frame with " + Offsets.text(header.baseOffset(), header.endOffset()) + " cannot be read: "
+                            + e.getMessage() + ".");
+        }
+    }
+
+    private boolean reserve(int length) {
+        if (memory.tryTake(length)) {
+            held += length;
+            return true;
+        }
+        if (count == 0) {
+            throw ReadMemory.noMemory();
+        }
+        outOfMemory = true;
+        return false;
+    }
+
+    /** @param baseOffset of the first of the records */
+    private void take(FrameHeader header, MemorySegment records, long baseOffset) {
+        long at = 0;
+        for (long skip = nextOffset() - baseOffset; skip > 0; skip--) {
+            at += records.get(FrameHeader.U32, at + RecordLayout.LENGTH);
         }
         long from = at;
         long firstOffset = nextOffset();
         int taken = 0;
-        while (at < end && !full()) {
-            int length = frame.bytes().get(FrameHeader.U32, at + RecordLayout.LENGTH);
+        while (at < records.byteSize() && !full()) {
+            int length = records.get(FrameHeader.U32, at + RecordLayout.LENGTH);
             at += length;
             bytes += length;
             count++;
@@ -69,11 +107,7 @@ final class SliceBuilder {
         }
         if (taken > 0) {
             runs.add(new RecordRun(
-                    frame.bytes().asSlice(from, at - from),
-                    firstOffset,
-                    taken,
-                    frame.header().appendTimeMicros(),
-                    frame.header().epoch()));
+                    records.asSlice(from, at - from), firstOffset, taken, header.appendTimeMicros(), header.epoch()));
         }
     }
 

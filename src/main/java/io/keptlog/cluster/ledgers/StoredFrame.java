@@ -4,13 +4,18 @@ package io.keptlog.cluster.ledgers;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.storage.frame.BlockTable;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.FrameHeader;
 import java.lang.foreign.MemorySegment;
+import java.util.Arrays;
 
 /**
  * One frame as an entry of a ledger. The header's checksum covers the base offset instead of a place, because the managed ledger may add the same entry
  * again to its next ledger.
+ *
+ * <p>From a log's first compressed frame on, each entry ends with a u64 behind the frame: the bytes that compression has saved in the log up to and
+ * including this frame. So the first and the last entry tell a log's original size.
  */
 public record StoredFrame(MemorySegment bytes, FrameHeader header, Place place) {
     /** BookKeeper's client limits its network frames to 5 MiB, and they carry more than the entry. */
@@ -30,7 +35,7 @@ public record StoredFrame(MemorySegment bytes, FrameHeader header, Place place) 
                 ? null
                 : FrameHeader.read(bytes, 0, bytes.get(FrameHeader.U64, FrameHeader.BASE_OFFSET), incarnation);
         if (header == null
-                || header.frameLength() != entry.length
+                || (header.frameLength() != entry.length && header.frameLength() != entry.length - Long.BYTES)
                 || FrameHeader.bodyCrc(bytes, 0, header.bodyLength()) != header.bodyCrc()) {
             throw new KeptlogException(
                     ErrorCode.PARTITION_DAMAGED,
@@ -66,7 +71,33 @@ public record StoredFrame(MemorySegment bytes, FrameHeader header, Place place) 
         return header.endOffset();
     }
 
+    /** Of the whole entry. */
     int lengthBytes() {
-        return header.frameLength();
+        return (int) bytes.byteSize();
+    }
+
+    /** What the entry would take without compression. */
+    long originalLengthBytes() {
+        return header.frameLength() + BlockTable.savedBytes(header, bytes);
+    }
+
+    /** The bytes that compression has saved in the log up to the end of this frame. */
+    long savedTotal() {
+        return lengthBytes() == header.frameLength() ? 0 : bytes.get(FrameHeader.U64, header.frameLength());
+    }
+
+    /** The same up to its beginning. */
+    long savedBefore() {
+        return savedTotal() - BlockTable.savedBytes(header, bytes);
+    }
+
+    /** Returns the entry for a frame. */
+    static byte[] entry(byte[] frame, long savedTotal) {
+        if (savedTotal == 0) {
+            return frame;
+        }
+        byte[] entry = Arrays.copyOf(frame, frame.length + Long.BYTES);
+        MemorySegment.ofArray(entry).set(FrameHeader.U64, frame.length, savedTotal);
+        return entry;
     }
 }

@@ -3,7 +3,6 @@ package io.keptlog.cluster.ownership;
 
 import io.keptlog.cluster.ledgers.PartitionStorage;
 import io.keptlog.cluster.peer.PeerClient;
-import io.keptlog.cluster.support.SharedBytes;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.Durability.AtRisk;
@@ -13,6 +12,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.PartitionSpec.LogOptions;
+import io.keptlog.domain.SharedBytes;
 import io.keptlog.domain.catalog.CatalogState.Tombstone;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLog;

@@ -23,6 +23,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
@@ -92,6 +93,9 @@ final class PeerCodec {
                     .setBodyHash(key.bodyHash())
                     .setWindowSeconds(key.windowSeconds());
         }
+        if (batch.compression() != StoredCompression.NONE) {
+            request.setCompression(batch.compression().name());
+        }
         if (batch.expectedOffset() != MessageBatch.ANY_OFFSET) {
             request.setExpectedOffset(batch.expectedOffset());
         }
@@ -123,7 +127,10 @@ final class PeerCodec {
                 request.hasExpectedOffset() ? request.getExpectedOffset() : MessageBatch.ANY_OFFSET,
                 request.hasOnce()
                         ? new IdempotencyKey(once.getHigh(), once.getLow(), once.getBodyHash(), once.getWindowSeconds())
-                        : null);
+                        : null,
+                request.getCompression().isEmpty()
+                        ? StoredCompression.NONE
+                        : StoredCompression.valueOf(request.getCompression()));
     }
 
     /** The reply uses the slice's memory, so close the slice only after it has been sent. */
@@ -207,6 +214,7 @@ final class PeerCodec {
                 .setEpoch(status.epoch())
                 .setSegments(status.segments())
                 .setSizeBytes(status.sizeBytes())
+                .setSavedBytes(status.savedBytes())
                 .setState(status.state().name())
                 .setKeysDroppedMicros(status.keysDroppedMicros())
                 .build();
@@ -223,7 +231,8 @@ final class PeerCodec {
                 reply.getSizeBytes(),
                 AtRisk.NOTHING,
                 LogStatus.State.valueOf(reply.getState()),
-                reply.getKeysDroppedMicros());
+                reply.getKeysDroppedMicros(),
+                reply.getSavedBytes());
     }
 
     static Segments segments(List<SealedSegment> segments) {

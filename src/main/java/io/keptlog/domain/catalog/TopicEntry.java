@@ -6,6 +6,7 @@ import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.PartitionSpec.LogOptions;
+import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.claims.GroupOptions;
 import java.util.Arrays;
 import java.util.Collections;
@@ -92,7 +93,7 @@ public record TopicEntry(
      * @param messageExpiryMicros unsigned; {@link #NEVER} has all bits set
      * @param maxTopicSizeBytes unsigned; {@link #UNLIMITED} has all bits set
      * @param explicit sorted keys of the options that a client set; the others have default values. Options that this record has no component
-     *     for are stored here alone, so that servers of earlier versions can read the catalog: {@link #FIXED_PARTITIONS}
+     *     for are stored here alone, so that servers of earlier versions can read the catalog: {@link #FIXED_PARTITIONS}, {@link #STORED_COMPRESSION}
      */
     public record TopicOptions(
             Compression compression,
@@ -109,6 +110,9 @@ public record TopicEntry(
         public static final long UNLIMITED = -1;
         /** The number of partitions cannot be changed. */
         public static final String FIXED_PARTITIONS = "partition_resize_policy=fixed";
+
+        /** Followed by the name of a compression other than none. */
+        public static final String STORED_COMPRESSION = "stored_compression=";
 
         /** The options of a topic for which a client set none. */
         public static final TopicOptions DEFAULT = new TopicOptions(
@@ -129,6 +133,16 @@ public record TopicEntry(
 
         public boolean hasFixedPartitions() {
             return explicit.contains(FIXED_PARTITIONS);
+        }
+
+        public StoredCompression storedCompression() {
+            for (String stored : explicit) {
+                if (stored.startsWith(STORED_COMPRESSION)) {
+                    return StoredCompression.parse(stored.substring(STORED_COMPRESSION.length()))
+                            .orElseThrow();
+                }
+            }
+            return StoredCompression.NONE;
         }
 
         public LogOptions logOptions() {

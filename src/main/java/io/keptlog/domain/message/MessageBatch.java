@@ -3,6 +3,7 @@ package io.keptlog.domain.message;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.StoredCompression;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.math.BigInteger;
@@ -22,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  * @param bodyCrc CRC32C of the records
  * @param expectedOffset the only offset at which the batch may be stored, {@link #ANY_OFFSET} or {@link #ONLY_WHOLE}
  * @param idempotencyKey never together with a producer, because a frame has room for one of them
+ * @param compression how the store is to compress the records
  */
 public record MessageBatch(
         byte[] bytes,
@@ -31,7 +33,8 @@ public record MessageBatch(
         int bodyCrc,
         @Nullable ProducerStamp producer,
         long expectedOffset,
-        @Nullable IdempotencyKey idempotencyKey) {
+        @Nullable IdempotencyKey idempotencyKey,
+        StoredCompression compression) {
     public static final long ANY_OFFSET = -1;
     /** Any offset, but a batch whose first messages are already stored is refused instead of being cut; see {@link #without}. */
     public static final long ONLY_WHOLE = -2;
@@ -57,12 +60,13 @@ public record MessageBatch(
             int bodyCrc,
             @Nullable ProducerStamp producer,
             long expectedOffset) {
-        this(bytes, bodyOffset, bodyLength, count, bodyCrc, producer, expectedOffset, null);
+        this(bytes, bodyOffset, bodyLength, count, bodyCrc, producer, expectedOffset, null, StoredCompression.NONE);
     }
 
     /** The same messages, to be stored only if the partition has no batch with this key. */
     public MessageBatch once(IdempotencyKey key) {
-        return new MessageBatch(bytes, bodyOffset, bodyLength, count, bodyCrc, producer, expectedOffset, key);
+        return new MessageBatch(
+                bytes, bodyOffset, bodyLength, count, bodyCrc, producer, expectedOffset, key, compression);
     }
 
     /** The same messages with the stamp of an idempotent producer. */
@@ -75,17 +79,35 @@ public record MessageBatch(
                             + count + " messages: the sequence must not exceed an unsigned 64-bit number.",
                     "Keptlog-Producer-Sequence");
         }
-        return new MessageBatch(bytes, bodyOffset, bodyLength, count, bodyCrc, stamp, expectedOffset, idempotencyKey);
+        return new MessageBatch(
+                bytes, bodyOffset, bodyLength, count, bodyCrc, stamp, expectedOffset, idempotencyKey, compression);
     }
 
     /** The same messages, to be stored only if the first of them gets this offset. */
     public MessageBatch at(long offset) {
-        return new MessageBatch(bytes, bodyOffset, bodyLength, count, bodyCrc, producer, offset, idempotencyKey);
+        return new MessageBatch(
+                bytes, bodyOffset, bodyLength, count, bodyCrc, producer, offset, idempotencyKey, compression);
     }
 
     /** Whether the log must check that it does not have these messages already. */
     public boolean isRepeatable() {
         return producer != null || idempotencyKey != null;
+    }
+
+    /** The same messages, to be stored with this compression. */
+    public MessageBatch storedWith(StoredCompression wanted) {
+        return wanted == compression
+                ? this
+                : new MessageBatch(
+                        bytes,
+                        bodyOffset,
+                        bodyLength,
+                        count,
+                        bodyCrc,
+                        producer,
+                        expectedOffset,
+                        idempotencyKey,
+                        wanted);
     }
 
     public boolean mayBeStoredAt(long offset) {
@@ -124,7 +146,8 @@ public record MessageBatch(
         int end = bodyOffset + bodyLength;
         ProducerStamp rest = producer == null ? null : producer.after(messages);
         long restOffset = expectedOffset == ANY_OFFSET ? ANY_OFFSET : expectedOffset + messages;
-        return new MessageBatch(bytes, at, end - at, count - messages, crc(at, end), rest, restOffset);
+        return new MessageBatch(
+                bytes, at, end - at, count - messages, crc(at, end), rest, restOffset, null, compression);
     }
 
     /**
@@ -136,7 +159,15 @@ public record MessageBatch(
         int end = positionOf(messages);
         byte[] copy = Arrays.copyOf(bytes, end);
         return new MessageBatch(
-                copy, bodyOffset, end - bodyOffset, messages, crc(bodyOffset, end), producer, ANY_OFFSET);
+                copy,
+                bodyOffset,
+                end - bodyOffset,
+                messages,
+                crc(bodyOffset, end),
+                producer,
+                ANY_OFFSET,
+                null,
+                compression);
     }
 
     private int crc(int from, int to) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.frame;
 
+import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import io.keptlog.domain.message.RecordLayout;
@@ -15,8 +16,8 @@ import org.jspecify.annotations.Nullable;
  * The header of one frame. {@link #read} accepts only a header with plausible fields and a checksum that matches its position in the file and
  * its incarnation. Whether the frame follows the one before it is checked by {@link FrameChain}.
  *
- * @param bodyLength bytes of records, without padding
- * @param bodyCrc CRC32C of the records
+ * @param bodyLength stored bytes of the body, without padding
+ * @param bodyCrc CRC32C of the stored body
  * @param appendTimeMicros microseconds since the epoch
  * @param count messages, at least 1
  * @param epoch of the log when the frame was written
@@ -25,6 +26,7 @@ import org.jspecify.annotations.Nullable;
  * @param producer the idempotent producer that sent the batch, or null
  * @param afterGap whether a repair left out lost messages before this frame, so that its base offset may be higher than the end before it
  * @param idempotencyKey of the batch, or null; it takes the place of the producer's fields
+ * @param compression of the body; see {@link BlockTable}
  */
 public record FrameHeader(
         int bodyLength,
@@ -38,7 +40,8 @@ public record FrameHeader(
         long stableOffset,
         @Nullable ProducerStamp producer,
         boolean afterGap,
-        @Nullable IdempotencyKey idempotencyKey) {
+        @Nullable IdempotencyKey idempotencyKey,
+        StoredCompression compression) {
     public static final int MAGIC = 0;
     public static final int HEADER_CRC = 4;
     public static final int LENGTH = 8;
@@ -77,6 +80,12 @@ public record FrameHeader(
     /** Attribute bit: a repair left out lost messages between the previous frame and this one. */
     public static final int AFTER_GAP = 2;
 
+    /** Attribute bits 4 and 5: the ordinal of the compression. */
+    private static final int COMPRESSION_SHIFT = 4;
+
+    private static final int COMPRESSION_MASK = 3;
+    private static final StoredCompression[] COMPRESSIONS = StoredCompression.values();
+
     /** Attribute bit: the fields of an idempotency key are set. */
     public static final int HAS_IDEMPOTENCY_KEY = 4;
 
@@ -89,7 +98,7 @@ public record FrameHeader(
     }
 
     public FrameHeader {
-        if (count < 1 || bodyLength < (long) count * RecordLayout.HEADER_BYTES) {
+        if (count < 1 || bodyLength < shortestBody(count, compression)) {
             throw new IllegalArgumentException(count + " messages in " + bodyLength + " bytes");
         }
         if (baseOffset < 0 || stableOffset < 0 || epoch < 0 || stableOffset > baseOffset) {
@@ -98,7 +107,7 @@ public record FrameHeader(
         }
     }
 
-    /** Without an idempotency key. */
+    /** Uncompressed, and without an idempotency key. */
     public FrameHeader(
             int bodyLength,
             int bodyCrc,
@@ -123,12 +132,22 @@ public record FrameHeader(
                 stableOffset,
                 producer,
                 afterGap,
-                null);
+                null,
+                StoredCompression.NONE);
     }
 
     /** Whether the log must remember this frame to recognise a retry. */
     public boolean isRepeatable() {
         return producer != null || idempotencyKey != null;
+    }
+
+    private static long shortestBody(int count, StoredCompression compression) {
+        return (compression == StoredCompression.NONE ? count : 1L) * RecordLayout.HEADER_BYTES;
+    }
+
+    /** The stored body in a frame that begins with this header. */
+    public MemorySegment body(MemorySegment frame) {
+        return frame.asSlice(HEADER_BYTES, bodyLength);
     }
 
     /** Header, body and padding; bytes. */
@@ -160,6 +179,7 @@ public record FrameHeader(
                 at + ATTRIBUTES,
                 (producer == null ? 0 : HAS_PRODUCER)
                         | (afterGap ? AFTER_GAP : 0)
+                        | compression.ordinal() << COMPRESSION_SHIFT
                         | (idempotencyKey == null ? 0 : HAS_IDEMPOTENCY_KEY));
         into.set(U64, at + INCARNATION, incarnation);
         into.set(U64, at + EPOCH, epoch);
@@ -200,8 +220,10 @@ public record FrameHeader(
         long baseOffset = from.get(U64, at + BASE_OFFSET);
         long epoch = from.get(U64, at + EPOCH);
         long stableOffset = from.get(U64, at + STABLE_OFFSET);
+        int compression = (from.get(U32, at + ATTRIBUTES) >> COMPRESSION_SHIFT) & COMPRESSION_MASK;
         if (count < 1
-                || bodyLength < (long) count * RecordLayout.HEADER_BYTES
+                || compression >= COMPRESSIONS.length
+                || bodyLength < shortestBody(count, COMPRESSIONS[compression])
                 || bodyLength > Integer.MAX_VALUE - HEADER_BYTES - ALIGNMENT_BYTES
                 || from.get(U32, at + LENGTH) != frameLength(bodyLength)
                 || baseOffset < 0
@@ -222,7 +244,8 @@ public record FrameHeader(
                 stableOffset,
                 producer(from, at),
                 (from.get(U32, at + ATTRIBUTES) & AFTER_GAP) != 0,
-                idempotencyKey(from, at));
+                idempotencyKey(from, at),
+                COMPRESSIONS[compression]);
     }
 
     /** This header changed so that the frame follows another one. */
@@ -239,7 +262,8 @@ public record FrameHeader(
                 stableOffset,
                 producer,
                 baseOffset > before.endOffset(),
-                idempotencyKey);
+                idempotencyKey,
+                compression);
     }
 
     /**

@@ -91,7 +91,8 @@ final class CheckpointWriter {
         Tail synced = log.synced();
         long base = synced.active().baseOffset();
         return last.next(Math.max(firstOffset, last.firstOffset()), base, base, synced.position(), synced.chain())
-                .withProducers(producers.seen());
+                .withProducers(producers.seen())
+                .withSavedBytes(synced.savedBytes());
     }
 
     private void write(long firstOffset, boolean sync) throws IOException {

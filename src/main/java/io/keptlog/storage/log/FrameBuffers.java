@@ -4,7 +4,7 @@ package io.keptlog.storage.log;
 import static io.keptlog.storage.frame.FrameHeader.HEADER_BYTES;
 
 import io.keptlog.domain.FreeList;
-import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.storage.frame.FrameBody;
 import io.keptlog.storage.frame.FrameHeader;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -27,18 +27,17 @@ final class FrameBuffers {
      *
      * @throws IllegalArgumentException the records do not match the batch's checksum, because they were changed after the batch was built
      */
-    public FrameBuffer fill(MessageBatch batch) {
-        int length = FrameHeader.frameLength(batch.bodyLength());
+    public FrameBuffer fill(FrameBody body) {
+        int length = FrameHeader.frameLength(body.length());
         FrameBuffer buffer = take(length);
         try {
             MemorySegment bytes = buffer.bytes();
-            MemorySegment.copy(
-                    MemorySegment.ofArray(batch.bytes()), batch.bodyOffset(), bytes, HEADER_BYTES, batch.bodyLength());
-            bytes.asSlice(HEADER_BYTES + (long) batch.bodyLength()).fill((byte) 0);
-            int crc = FrameHeader.bodyCrc(bytes, 0, batch.bodyLength());
-            if (crc != batch.bodyCrc()) {
+            MemorySegment.copy(MemorySegment.ofArray(body.bytes()), body.offset(), bytes, HEADER_BYTES, body.length());
+            bytes.asSlice(HEADER_BYTES + (long) body.length()).fill((byte) 0);
+            int crc = FrameHeader.bodyCrc(bytes, 0, body.length());
+            if (crc != body.crc()) {
                 throw new IllegalArgumentException("records with checksum " + Integer.toHexString(crc)
-                        + " were handed over as " + Integer.toHexString(batch.bodyCrc()));
+                        + " were handed over as " + Integer.toHexString(body.crc()));
             }
             return buffer;
         } catch (Throwable e) {

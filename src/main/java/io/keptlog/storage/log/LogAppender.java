@@ -14,6 +14,8 @@ import io.keptlog.storage.SyncTarget;
 import io.keptlog.storage.file.DurableFiles;
 import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
+import io.keptlog.storage.frame.BlockTable;
+import io.keptlog.storage.frame.FrameBody;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.FrameHeader;
 import io.keptlog.storage.log.FrameBuffers.FrameBuffer;
@@ -100,11 +102,12 @@ final class LogAppender implements SyncTarget {
     private record Attempt(@Nullable Appended appended, int storedMessages) {}
 
     private Attempt attempt(MessageBatch batch, Deadline deadline) {
-        try (FrameBuffer frame = context.buffers().fill(batch)) {
+        FrameBody body = FrameBody.of(batch);
+        try (FrameBuffer frame = context.buffers().fill(body)) {
             Attempt attempt = null;
             if (deadline.tryLock(lock)) {
                 try {
-                    attempt = deadline.awaitResult(changed, () -> tryAppend(frame, batch));
+                    attempt = deadline.awaitResult(changed, () -> tryAppend(frame, body, batch));
                 } finally {
                     lock.unlock();
                 }
@@ -120,7 +123,7 @@ final class LogAppender implements SyncTarget {
     }
 
     /** Returns null when the append must wait for space or for the next segment. Call with the lock held. */
-    private @Nullable Attempt tryAppend(FrameBuffer frame, MessageBatch batch) {
+    private @Nullable Attempt tryAppend(FrameBuffer frame, FrameBody body, MessageBatch batch) {
         while (true) {
             log.requireWritable();
             Tail tail = log.end();
@@ -140,7 +143,7 @@ final class LogAppender implements SyncTarget {
             if (end <= SegmentFile.limit(log.spec().options())
                     || tail.position() == SegmentHeader.FIRST_FRAME_POSITION) {
                 if (end <= tail.active().space().readyEnd()) {
-                    return new Attempt(write(frame, batch, tail), 0);
+                    return new Attempt(write(frame, body, batch, tail), 0);
                 }
                 space.want(end);
                 space.requireSpaceToCome();
@@ -155,11 +158,11 @@ final class LogAppender implements SyncTarget {
         }
     }
 
-    private Appended write(FrameBuffer frame, MessageBatch batch, Tail tail) {
+    private Appended write(FrameBuffer frame, FrameBody body, MessageBatch batch, Tail tail) {
         FrameChain chain = tail.chain();
         FrameHeader header = new FrameHeader(
-                batch.bodyLength(),
-                batch.bodyCrc(),
+                body.length(),
+                body.crc(),
                 chain.endOffset(),
                 Math.max(chain.lastAppendTimeMicros(), context.nowMicros()),
                 batch.count(),
@@ -169,7 +172,8 @@ final class LogAppender implements SyncTarget {
                 log.synced().endOffset(),
                 batch.producer(),
                 false,
-                batch.idempotencyKey());
+                batch.idempotencyKey(),
+                body.compression());
         int crc = header.write(frame.bytes(), 0, tail.position());
         try {
             tail.active().append(header, frame.bytes(), tail.position());
@@ -188,7 +192,7 @@ final class LogAppender implements SyncTarget {
         if (!log.dirty()) {
             log.dirtySince(System.nanoTime());
         }
-        Tail after = tail.after(chain.after(header, crc), frame.length());
+        Tail after = tail.after(chain.after(header, crc), frame.length(), BlockTable.savedBytes(header, frame.bytes()));
         producers.written(header);
         log.end(after);
         producers.appended(after);
@@ -260,7 +264,7 @@ final class LogAppender implements SyncTarget {
             groupCommit.fence(e);
             return;
         }
-        last.active().seal(last.position(), last.chain(), header.createdMicros());
+        last.active().seal(last.position(), last.chain(), last.savedBytes(), header.createdMicros());
         sealedUnsynced.add(last.active());
         List<LogSegment> segments = new ArrayList<>(log.segments());
         segments.add(segment);

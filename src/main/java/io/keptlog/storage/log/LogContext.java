@@ -4,10 +4,12 @@ package io.keptlog.storage.log;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.SharedBytes;
 import io.keptlog.domain.StoreObserver;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
+import io.keptlog.storage.frame.InflatedBlocks;
 import io.keptlog.storage.sync.SyncPool;
 import java.time.InstantSource;
 import java.util.Map;
@@ -17,6 +19,7 @@ import java.util.concurrent.Semaphore;
  * The services that all logs of a node share.
  *
  * @param clock for append times, which never decrease within a log even when the clock does
+ * @param inflatedUnread memory for inflated messages that their readers have not taken yet
  */
 record LogContext(
         FileLayer files,
@@ -28,8 +31,12 @@ record LogContext(
         ColdReads coldReads,
         Semaphore longReads,
         VerifiedFrames verifiedFrames,
+        InflatedBlocks inflatedBlocks,
+        SharedBytes inflatedUnread,
         FrameBuffers buffers)
         implements AutoCloseable {
+    private static final int INFLATED_HEAP_PART = 16;
+
     static LogContext of(StoreEnvironment environment, LogSettings settings) {
         return new LogContext(
                 environment.files(),
@@ -45,6 +52,8 @@ record LogContext(
                 new ColdReads(environment.files(), environment.threads()),
                 new Semaphore(Runtime.getRuntime().availableProcessors()),
                 new VerifiedFrames(),
+                new InflatedBlocks(),
+                new SharedBytes(Runtime.getRuntime().maxMemory() / INFLATED_HEAP_PART),
                 new FrameBuffers());
     }
 

@@ -4,11 +4,17 @@ package io.keptlog.storage.log;
 import static io.keptlog.storage.frame.FrameHeader.HEADER_BYTES;
 
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.SharedBytes;
+import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.message.RecordLayout;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.domain.message.Slice.RecordRun;
 import io.keptlog.storage.file.FileLayer.NoDescriptorException;
+import io.keptlog.storage.frame.BlockTable;
 import io.keptlog.storage.frame.FrameHeader;
+import io.keptlog.storage.frame.InflatedBlocks;
 import io.keptlog.storage.log.VerifiedFrames.Blocks;
 import io.keptlog.storage.log.format.OffsetIndex;
 import java.io.IOException;
@@ -20,6 +26,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Semaphore;
 import java.util.zip.CRC32C;
+import java.util.zip.DataFormatException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,7 +34,8 @@ import org.jspecify.annotations.Nullable;
  * Used once, by one thread; takes no lock that an append takes.
  * <p>The checksum of a frame is verified each time it is read, because the page cache may have read the frame again from a disk that has
  * damaged it since. A read of a part of a large frame verifies only that part, see {@link Blocks}.
- * <p>The collected records point into mapped files, which stay mapped until {@link #unpin}. Lengths and positions in bytes.
+ * <p>The collected records point into mapped files, which stay mapped until {@link #unpin}, or into inflated blocks, which count against the
+ * log's share of memory until then. Lengths and positions in bytes.
  */
 final class LogReader {
     /** A read of messages that checks more than this takes turns with others, as many at the same time as there are cores. */
@@ -35,11 +43,16 @@ final class LogReader {
     /** A read that has waited this long for its turn continues without one. */
     private static final int READ_TURN_MAX_MILLIS = 1_000;
 
+    /** How long a read waits for the memory to inflate its first block. */
+    private static final int INFLATE_WAIT_MAX_MILLIS = 1_000;
+
     private static final int SMALLEST_PAGE_BYTES = 4096;
 
     private final ColdReads coldReads;
     private final Semaphore longReads;
     private final VerifiedFrames verifiedFrames;
+    private final InflatedBlocks inflatedBlocks;
+    private final SharedBytes.Share inflatedMemory;
     private final long incarnation;
     private final List<LogSegment> segments;
     private final Tail bound;
@@ -52,12 +65,14 @@ final class LogReader {
     private int count;
     private long bytes;
     private long checkedBytes;
+    private long inflatedBytes;
     private @Nullable Gap gap;
     private boolean full;
 
     /** @param bound reads only frames before it */
     LogReader(
             LogContext context,
+            SharedBytes.Share inflatedMemory,
             long incarnation,
             List<LogSegment> segments,
             Tail bound,
@@ -66,6 +81,8 @@ final class LogReader {
         this.coldReads = context.coldReads();
         this.longReads = context.longReads();
         this.verifiedFrames = context.verifiedFrames();
+        this.inflatedBlocks = context.inflatedBlocks();
+        this.inflatedMemory = inflatedMemory;
         this.incarnation = incarnation;
         this.segments = segments;
         this.bound = bound;
@@ -96,6 +113,10 @@ final class LogReader {
     synchronized void unpin() {
         pins.forEach(Mapping::release);
         pins.clear();
+        if (inflatedBytes > 0) {
+            inflatedMemory.giveBack(inflatedBytes);
+            inflatedBytes = 0;
+        }
     }
 
     /**
@@ -176,6 +197,10 @@ final class LogReader {
             throws DamagedException, IOException {
         long bodyPosition = position + HEADER_BYTES;
         MemorySegment body = memory.asSlice(bodyPosition, header.bodyLength());
+        if (header.compression() != StoredCompression.NONE) {
+            takeBlocks(body, bodyPosition, header, pages);
+            return;
+        }
         int skip = (int) (expected - header.baseOffset());
         int wanted = Math.min(header.count() - skip, maxMessages - count);
         boolean smallPart = header.bodyLength() >= Blocks.FRAME_MIN_BYTES && wanted <= header.count() / 2;
@@ -187,7 +212,7 @@ final class LogReader {
             for (int block = first; block <= last; block++) {
                 verify(blocks.bytes(body, block), blocks.checksums()[block], header);
             }
-            takePart(body, header, skip, first * blocks.recordsEach(), blocks.starts()[first]);
+            takePart(body, header, header.count(), skip, first * blocks.recordsEach(), blocks.starts()[first]);
             return;
         }
         pages.require(bodyPosition, header.bodyLength());
@@ -196,9 +221,63 @@ final class LogReader {
             add(body, header, 0, header.count());
             return;
         }
-        takePart(body, header, skip, 0, 0);
+        takePart(body, header, header.count(), skip, 0, 0);
         if (smallPart) {
             verifiedFrames.add(blocks(body, header));
+        }
+    }
+
+    /** The first read of a compressed frame verifies all of it. Later ones verify only the blocks that they take. */
+    private void takeBlocks(MemorySegment body, long bodyPosition, FrameHeader header, ColdReads.Pages pages)
+            throws DamagedException, IOException {
+        try {
+            BlockTable table = inflatedBlocks.knownTable(header);
+            boolean verified = table == null;
+            if (table == null) {
+                pages.require(bodyPosition, header.bodyLength());
+                verify(body, header.bodyCrc(), header);
+                table = inflatedBlocks.table(header, body);
+            }
+            for (int block = table.blockOf(expected); block < table.blocks() && !full(); block++) {
+                if (!reserve(table.originalLength(block))) {
+                    full = true;
+                    return;
+                }
+                if (!verified) {
+                    MemorySegment stored = table.stored(body, block);
+                    pages.require(bodyPosition + table.storedStart(block), stored.byteSize());
+                    verify(stored, table.checksum(block), header);
+                }
+                int first = (int) (table.firstOffset(block) - header.baseOffset());
+                int skip = (int) (expected - header.baseOffset());
+                takePart(inflate(table, body, block), header, first + table.records(block), skip, first, 0);
+            }
+        } catch (DataFormatException e) {
+            throw new DamagedException(expected, header.endOffset(), String.valueOf(e.getMessage()), e);
+        }
+    }
+
+    /** Without memory, a read that has messages ends, and one that has none waits. */
+    private boolean reserve(int length) {
+        if (count > 0 && !inflatedMemory.tryTake(length)) {
+            return false;
+        }
+        if (count == 0 && !inflatedMemory.take(length, Deadline.inMillis(INFLATE_WAIT_MAX_MILLIS))) {
+            throw KeptlogException.retryable(
+                    ErrorCode.SERVER_BUSY, "The server has no memory left to inflate messages; retry in 1 s.", 1);
+        }
+        inflatedBytes += length;
+        return true;
+    }
+
+    private MemorySegment inflate(BlockTable table, MemorySegment body, int block) throws DataFormatException {
+        boolean hasTurn = takeTurn(table.originalLength(block));
+        try {
+            return inflatedBlocks.records(table, body, block);
+        } finally {
+            if (hasTurn) {
+                longReads.release();
+            }
         }
     }
 
@@ -213,10 +292,14 @@ final class LogReader {
     }
 
     /** Long reads take turns, so that some carriers of virtual threads stay free for everybody else. */
-    private int checksum(MemorySegment stored) {
-        checkedBytes += stored.byteSize();
-        boolean hasTurn = checkedBytes > READ_SHORT_BYTES
+    private boolean takeTurn(long moreBytes) {
+        checkedBytes += moreBytes;
+        return checkedBytes > READ_SHORT_BYTES
                 && Deadline.inMillis(READ_TURN_MAX_MILLIS).tryAcquire(longReads);
+    }
+
+    private int checksum(MemorySegment stored) {
+        boolean hasTurn = takeTurn(stored.byteSize());
         try {
             readPages(stored);
             var crc = new CRC32C();
@@ -259,8 +342,11 @@ final class LogReader {
         }
     }
 
-    /** @param known a record at or before {@code skip}, which begins at {@code knownAt} */
-    private void takePart(MemorySegment body, FrameHeader header, int skip, int known, long knownAt)
+    /**
+     * @param end the record of the frame before which {@code body} ends
+     * @param known a record at or before {@code skip}, which begins at {@code knownAt}
+     */
+    private void takePart(MemorySegment body, FrameHeader header, int end, int skip, int known, long knownAt)
             throws DamagedException {
         long at = knownAt;
         for (int i = known; i < skip; i++) {
@@ -269,9 +355,7 @@ final class LogReader {
         long from = at;
         int taken = 0;
         long left = maxBytes - bytes;
-        while (skip + taken < header.count()
-                && count + taken < maxMessages
-                && (at - from < left || (count == 0 && taken == 0))) {
+        while (skip + taken < end && count + taken < maxMessages && (at - from < left || (count == 0 && taken == 0))) {
             at += recordLength(body, at, header);
             taken++;
         }

@@ -211,9 +211,9 @@ final class LogSegment implements MappingBudget.Mapped {
     }
 
     /** Ends the segment before the tail shows the next one. */
-    void seal(long endPosition, FrameChain end, long nowMicros) {
+    void seal(long endPosition, FrameChain end, long savedBytes, long nowMicros) {
         sealedMicros = nowMicros;
-        sealed = new SegmentSummary(baseOffset, endPosition, firstAppendTimeMicros, end);
+        sealed = new SegmentSummary(baseOffset, endPosition, firstAppendTimeMicros, end, savedBytes);
     }
 
     void sync() throws IOException {

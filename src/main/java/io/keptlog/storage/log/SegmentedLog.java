@@ -10,6 +10,7 @@ import io.keptlog.domain.Fault;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Offsets;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.SharedBytes;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
@@ -56,6 +57,7 @@ final class SegmentedLog implements PartitionLog {
     private final long epoch;
     private final LogState state;
     private final LogDirectory directory;
+    private final SharedBytes.Share inflated;
     /** The epochs before this start; they end at {@link #recoveredEnd}. */
     private final EpochHistory earlierEpochs;
 
@@ -76,6 +78,7 @@ final class SegmentedLog implements PartitionLog {
      */
     SegmentedLog(LogContext context, RecoveredLog recovered, PartitionPaths paths, long epoch) throws IOException {
         this.context = context;
+        this.inflated = context.inflatedUnread().share();
         this.spec = recovered.spec();
         this.epoch = epoch;
         this.earlierEpochs = recovered.epochs();
@@ -94,7 +97,8 @@ final class SegmentedLog implements PartitionLog {
         long position = last == null
                 ? SegmentHeader.FIRST_FRAME_POSITION
                 : recovered.active().endPosition();
-        Tail end = new Tail(last, position, recovered.end(), 0);
+        long saved = last == null ? 0 : recovered.active().summary().savedBytes();
+        Tail end = new Tail(last, position, recovered.end(), 0, saved);
         Tail synced = recovered.state() == LogStatus.State.READ_ONLY ? checkpointed(recovered, last) : end;
         this.state = new LogState(spec, epoch, new Condition(recovered.state(), reason, false), opened, end, synced);
         this.directory = new LogDirectory(context.files(), paths, spec.ref());
@@ -105,9 +109,13 @@ final class SegmentedLog implements PartitionLog {
     private static Tail checkpointed(RecoveredLog recovered, @Nullable LogSegment last) {
         Checkpoint known = recovered.checkpoint();
         return known != null
-                ? new Tail(last, known.position(), known.end(), 0)
+                ? new Tail(last, known.position(), known.end(), 0, known.savedBytes())
                 : new Tail(
-                        last, SegmentHeader.FIRST_FRAME_POSITION, new FrameChain(recovered.firstOffset(), 0, 0, 0), 0);
+                        last,
+                        SegmentHeader.FIRST_FRAME_POSITION,
+                        new FrameChain(recovered.firstOffset(), 0, 0, 0),
+                        0,
+                        0);
     }
 
     @Override
@@ -145,7 +153,8 @@ final class SegmentedLog implements PartitionLog {
                 requireUndamaged(from);
                 return new Slice(List.of(), from, 0, bound.endOffset(), epoch, gap, () -> {});
             }
-            LogReader reader = new LogReader(context, spec.incarnation(), current, bound, maxMessages, maxBytes);
+            LogReader reader =
+                    new LogReader(context, inflated, spec.incarnation(), current, bound, maxMessages, maxBytes);
             if (collect(reader, from, tries)) {
                 return new Slice(
                         reader.runs(),
@@ -247,7 +256,8 @@ final class SegmentedLog implements PartitionLog {
                 return bound.endOffset();
             }
             try {
-                long found = new LogReader(context, spec.incarnation(), current, bound, 1, 1).offsetAt(timestampMicros);
+                long found = new LogReader(context, inflated, spec.incarnation(), current, bound, 1, 1)
+                        .offsetAt(timestampMicros);
                 return Math.max(current.getFirst().baseOffset(), Math.min(found, bound.endOffset()));
             } catch (NoSuchFileException e) {
                 requireRetry(tries, 0, bound.endOffset(), e);
@@ -277,9 +287,11 @@ final class SegmentedLog implements PartitionLog {
         Tail last = state.end();
         List<LogSegment> current = state.segments();
         long size = 0;
+        long saved = 0;
         for (LogSegment segment : current) {
             SegmentSummary sealed = segment.sealed();
             size += (sealed != null ? sealed.endPosition() : last.position()) - SegmentHeader.FIRST_FRAME_POSITION;
+            saved += sealed != null ? sealed.savedBytes() : last.savedBytes();
         }
         return new LogStatus(
                 current.isEmpty() ? last.endOffset() : current.getFirst().baseOffset(),
@@ -291,7 +303,8 @@ final class SegmentedLog implements PartitionLog {
                 size,
                 atRisk(persisted, last),
                 state.condition().state(),
-                appender == null ? 0 : appender.keysDroppedMicros());
+                appender == null ? 0 : appender.keysDroppedMicros(),
+                saved);
     }
 
     AtRisk atRisk() {

@@ -12,8 +12,9 @@ import org.jspecify.annotations.Nullable;
  * @param segment null when a damaged log has no segments
  * @param position in bytes from the start of the segment's file
  * @param bytes a running total of frame sizes; only differences have a meaning
+ * @param savedBytes by compression, in the frames of this segment before the point
  */
-record Tail(@Nullable LogSegment segment, long position, FrameChain chain, long bytes) {
+record Tail(@Nullable LogSegment segment, long position, FrameChain chain, long bytes, long savedBytes) {
     long endOffset() {
         return chain.endOffset();
     }
@@ -24,12 +25,12 @@ record Tail(@Nullable LogSegment segment, long position, FrameChain chain, long 
     }
 
     /** The point after a frame that was written here. */
-    Tail after(FrameChain newChain, int frameLength) {
-        return new Tail(segment, position + frameLength, newChain, bytes + frameLength);
+    Tail after(FrameChain newChain, int frameLength, long saved) {
+        return new Tail(segment, position + frameLength, newChain, bytes + frameLength, savedBytes + saved);
     }
 
     /** The same point at the beginning of the next segment. */
     Tail in(LogSegment next) {
-        return new Tail(next, SegmentHeader.FIRST_FRAME_POSITION, chain, bytes);
+        return new Tail(next, SegmentHeader.FIRST_FRAME_POSITION, chain, bytes, 0);
     }
 }

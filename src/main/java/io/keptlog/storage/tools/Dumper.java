@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.tools;
 
+import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
@@ -10,6 +11,7 @@ import io.keptlog.storage.CatalogJson.Mapper;
 import io.keptlog.storage.file.ChecksummedFile;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.StoreFile;
+import io.keptlog.storage.frame.BlockTable;
 import io.keptlog.storage.frame.FrameHeader;
 import io.keptlog.storage.journal.JournalFile.Frame;
 import io.keptlog.storage.journal.JournalRecovery;
@@ -41,6 +43,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import java.util.zip.DataFormatException;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 
@@ -165,6 +168,10 @@ public final class Dumper {
         if (once != null) {
             line.with("idempotency_key", String.format(Locale.ROOT, "%016x%08x", once.high(), once.low()));
         }
+        if (header.compression() != StoredCompression.NONE) {
+            line.with("compression", header.compression().wireName())
+                    .with("original_length", header.frameLength() + BlockTable.savedBytes(header, bytes));
+        }
         if (header.afterGap()) {
             line.with("after_gap", true);
         }
@@ -175,9 +182,24 @@ public final class Dumper {
     }
 
     private void messages(FrameHeader header, MemorySegment frame) {
-        MemorySegment body = frame.asSlice(FrameHeader.HEADER_BYTES, header.bodyLength());
-        var reader = new RecordReader(
-                new RecordRun(body, header.baseOffset(), header.count(), header.appendTimeMicros(), header.epoch()));
+        MemorySegment body = header.body(frame);
+        if (header.compression() == StoredCompression.NONE) {
+            messages(header, body, header.baseOffset(), header.count());
+            return;
+        }
+        try {
+            BlockTable table = BlockTable.read(header, body);
+            for (int block = 0; block < table.blocks(); block++) {
+                messages(header, table.inflate(body, block), table.firstOffset(block), table.records(block));
+            }
+        } catch (DataFormatException e) {
+            sink.accept(Line.of("message").with("damaged", true));
+        }
+    }
+
+    private void messages(FrameHeader header, MemorySegment records, long firstOffset, int count) {
+        var reader =
+                new RecordReader(new RecordRun(records, firstOffset, count, header.appendTimeMicros(), header.epoch()));
         while (reader.next()) {
             if (reader.offset() < range.from()) {
                 continue;

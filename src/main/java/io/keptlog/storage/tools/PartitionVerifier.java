@@ -6,6 +6,7 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.RecoveryReport.Found;
 import io.keptlog.storage.file.DataDirectorySnapshot;
 import io.keptlog.storage.file.FileLayer;
+import io.keptlog.storage.frame.BlockTable;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.FrameHeader;
 import io.keptlog.storage.log.format.Checkpoint;
@@ -153,7 +154,11 @@ final class PartitionVerifier {
         }
         if (!last && result.holes().isEmpty()) {
             index(new SegmentSummary(
-                    segment.baseOffset(), result.endPosition(), tally.firstAppendTimeMicros, result.end()));
+                    segment.baseOffset(),
+                    result.endPosition(),
+                    tally.firstAppendTimeMicros,
+                    result.end(),
+                    tally.savedBytes));
         }
         return result.end();
     }
@@ -261,6 +266,7 @@ final class PartitionVerifier {
         private final Verifier verifier;
         private long firstAppendTimeMicros;
         private long toldBytes;
+        private long savedBytes;
 
         Tally(Verifier verifier) {
             this.verifier = verifier;
@@ -269,6 +275,7 @@ final class PartitionVerifier {
         @Override
         public void frame(FrameHeader header, int headerCrc, long position, MemorySegment bytes) {
             verifier.frames++;
+            savedBytes += BlockTable.savedBytes(header, bytes);
             verifier.messages += header.count();
             if (firstAppendTimeMicros == 0) {
                 firstAppendTimeMicros = header.appendTimeMicros();

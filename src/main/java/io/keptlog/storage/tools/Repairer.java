@@ -13,6 +13,7 @@ import io.keptlog.storage.file.ChecksummedFile;
 import io.keptlog.storage.file.DurableFiles;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.StoreFile;
+import io.keptlog.storage.frame.BlockTable;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.FrameHeader;
 import io.keptlog.storage.log.format.Checkpoint;
@@ -205,6 +206,7 @@ public final class Repairer {
         private long base;
         private long position;
         private long firstTimeMicros;
+        private long savedBytes;
         private OffsetIndex index;
         private FrameChain chain;
         private EpochHistory epochs = EpochHistory.EMPTY;
@@ -246,7 +248,16 @@ public final class Repairer {
             CheckpointFile.create(
                     files,
                     to.checkpoint(),
-                    new Checkpoint(sequence, incarnation, plan.firstOffset(), base, base, position, chain, producers));
+                    new Checkpoint(
+                            sequence,
+                            incarnation,
+                            plan.firstOffset(),
+                            base,
+                            base,
+                            position,
+                            chain,
+                            producers,
+                            savedBytes));
             if (!epochs.entries().isEmpty()) {
                 EpochFile.write(files, to.epochs(), incarnation, epochs);
             }
@@ -268,11 +279,12 @@ public final class Repairer {
         private void roll() throws IOException {
             out.syncData();
             out.close();
-            var summary = new SegmentSummary(base, position, firstTimeMicros, chain);
+            var summary = new SegmentSummary(base, position, firstTimeMicros, chain, savedBytes);
             IndexFile.write(files, to.index(base), incarnation, summary, index);
             base = chain.endOffset();
             index = new OffsetIndex(base);
             firstTimeMicros = 0;
+            savedBytes = 0;
             out = begin();
         }
 
@@ -309,6 +321,7 @@ public final class Repairer {
             producers |= header.isRepeatable();
             chain = chain.after(header, crc);
             position += copy.byteSize();
+            savedBytes += BlockTable.savedBytes(header, copy);
         }
 
         @Override

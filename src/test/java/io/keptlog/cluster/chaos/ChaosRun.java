@@ -74,7 +74,15 @@ final class ChaosRun {
         for (int topic = 0; topic < ChaosPlan.TOPICS; topic++) {
             String level = topic == 0 ? "persisted" : "replicated";
             // The smallest segment size, so that ledgers roll all the time.
-            broker.createTopic("chaos", "topic" + topic, ChaosPlan.PARTITIONS, level, "segment_size", "1 MiB");
+            broker.createTopic(
+                    "chaos",
+                    "topic" + topic,
+                    ChaosPlan.PARTITIONS,
+                    level,
+                    "segment_size",
+                    "1 MiB",
+                    "stored_compression",
+                    topic == 0 ? "zstd" : "none");
         }
     }
 

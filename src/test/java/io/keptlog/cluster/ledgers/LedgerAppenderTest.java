@@ -14,9 +14,9 @@ import static org.mockito.Mockito.doAnswer;
 import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.when;
 
-import io.keptlog.cluster.support.SharedBytes;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.SharedBytes;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.SyncTarget;

@@ -21,11 +21,14 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.RecoveryReport;
+import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.IdempotentAppendContract;
 import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.TestBatches;
+import io.keptlog.storage.TestLogs;
 import io.keptlog.system.harness.Await;
 import java.math.BigInteger;
 import java.nio.charset.StandardCharsets;
@@ -90,6 +93,29 @@ class LedgerLogTest {
             assertThat(readAll(log, 44)).isEqualTo(expected.subList(44, 90));
             assertThat(append(log, "next").baseOffset()).isEqualTo(90);
             assertThat(log.syncTarget().awaitPersisted(31, soon()).entryId()).isEqualTo(10);
+        }
+    }
+
+    @Test
+    void compressedFramesAndTheirOriginalSizeAreFoundByTheNextOwner() {
+        PartitionSpec spec = LedgerFixture.newSpec(Durability.REPLICATED);
+        MessageBatch batch = TestBatches.batch(500, 200).storedWith(StoredCompression.ZSTD);
+        List<TestBatches.Read> expected;
+        long once;
+        try (LedgerLog log = broker.create(spec, POLICY)) {
+            log.append(batch, soon());
+            once = log.status().savedBytes();
+            log.sealActive(soon());
+            log.append(batch, soon());
+            append(log, "not compressed");
+            assertThat(log.deleteSegments(500, Slice.Gap.Reason.RETENTION)).hasSize(1);
+            expected = TestLogs.readAll(log);
+        }
+        try (LedgerLog log = broker.reopen(spec, POLICY)) {
+            assertThat(TestLogs.readAll(log)).hasSize(501).isEqualTo(expected);
+            assertThat(log.status().savedBytes()).isPositive().isEqualTo(once);
+            log.append(batch, soon());
+            assertThat(log.status().savedBytes()).isEqualTo(2 * once);
         }
     }
 

@@ -6,14 +6,15 @@ import static io.keptlog.storage.TestLogs.refused;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.cluster.LocalCluster;
-import io.keptlog.cluster.support.SharedBytes;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.domain.SharedBytes;
 import io.keptlog.domain.message.Slice;
+import io.keptlog.storage.frame.InflatedBlocks;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import org.apache.bookkeeper.client.api.LedgerEntries;
@@ -45,8 +46,11 @@ class ReadMemoryTest {
                 }
                 requireLengthsOfTheLedger(broker, log.ledgers().getFirst().ledgerId());
             }
-            var memory =
-                    new ReadMemory(new ReadMemory.FrameMemory(1), new SharedBytes(MEMORY), new SharedBytes(MEMORY));
+            var memory = new ReadMemory(
+                    new ReadMemory.FrameMemory(1),
+                    new SharedBytes(MEMORY),
+                    new SharedBytes(MEMORY),
+                    new InflatedBlocks());
             try (var log = (LedgerLog) broker.storage(memory).openLog(spec, QuorumPolicy.DEFAULT)) {
                 var unread = new ArrayList<Slice>();
                 long next = 0;

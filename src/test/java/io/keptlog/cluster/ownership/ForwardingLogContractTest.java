@@ -7,7 +7,7 @@ import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec.LogOptions;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState.Tombstone;
-import io.keptlog.storage.IdempotentAppendContract;
+import io.keptlog.storage.CompressionContract;
 import io.keptlog.storage.PartitionLog;
 import java.nio.file.Path;
 import java.util.List;
@@ -16,7 +16,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.io.TempDir;
 
-class ForwardingLogContractTest extends IdempotentAppendContract {
+class ForwardingLogContractTest extends CompressionContract {
     @TempDir
     static Path directory;
 

@@ -3,6 +3,7 @@ package io.keptlog.storage.history;
 
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import io.keptlog.domain.message.RecordLayout;
@@ -13,6 +14,7 @@ import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.TestBatches;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -329,9 +331,18 @@ final class PartitionModel {
             for (int i = 0; i < count; i++) {
                 byte[] payload = new byte[random.nextInt(size)];
                 random.nextBytes(payload);
+                if (compression(firstId) != StoredCompression.NONE) {
+                    Arrays.fill(payload, payload.length / 2, payload.length, (byte) i);
+                }
                 records.add(TestBatches.record(firstId + i, payload));
             }
             return new Batch(firstId, records, stamp);
+        }
+
+        /** Each log gets frames of every compression. */
+        private static StoredCompression compression(long firstId) {
+            List<StoredCompression> all = List.of(StoredCompression.values());
+            return all.get(Math.floorMod(firstId, all.size()));
         }
 
         /** The same messages sent once more. */
@@ -348,7 +359,7 @@ final class PartitionModel {
         }
 
         MessageBatch message() {
-            MessageBatch batch = TestBatches.batch(records);
+            MessageBatch batch = TestBatches.batch(records).storedWith(compression(firstId));
             return stamp == null ? batch : batch.by(stamp);
         }
 

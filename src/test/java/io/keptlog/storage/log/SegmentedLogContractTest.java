@@ -2,7 +2,7 @@
 package io.keptlog.storage.log;
 
 import io.keptlog.domain.PartitionSpec.LogOptions;
-import io.keptlog.storage.IdempotentAppendContract;
+import io.keptlog.storage.CompressionContract;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.file.FileLayer;
 import java.nio.file.Path;
@@ -11,7 +11,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The contract on real files. */
-class SegmentedLogContractTest extends IdempotentAppendContract {
+class SegmentedLogContractTest extends CompressionContract {
     @TempDir
     Path directory;
 

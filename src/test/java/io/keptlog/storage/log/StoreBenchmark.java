@@ -10,6 +10,7 @@ import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.StoreNode;
 import io.keptlog.storage.TestBatches;
 import io.keptlog.storage.file.PosixFiles;
+import io.keptlog.storage.frame.FrameBody;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -83,7 +84,7 @@ public class StoreBenchmark {
 
     @Benchmark
     public int encodeTheBodyOfAFrame() {
-        try (FrameBuffers.FrameBuffer frame = scratch.fill(batch)) {
+        try (FrameBuffers.FrameBuffer frame = scratch.fill(FrameBody.of(batch))) {
             return frame.length();
         }
     }

@@ -3,6 +3,7 @@ package io.keptlog.storage.producer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.storage.frame.FrameHeader;
 import java.util.HashMap;
@@ -42,7 +43,19 @@ class IdempotencyKeysTest {
         keys.applied(
                 key(number),
                 new FrameHeader(
-                        44, 0, offset, (START_MILLIS + millis) * 1_000, 1, 1, 1, 0, 0, null, false, key(number)));
+                        44,
+                        0,
+                        offset,
+                        (START_MILLIS + millis) * 1_000,
+                        1,
+                        1,
+                        1,
+                        0,
+                        0,
+                        null,
+                        false,
+                        key(number),
+                        StoredCompression.NONE));
     }
 
     /** The offset of the key's batch, or −1. */

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * 72  u64  epoch of that frame
  * 80  u64  append time of that frame, microseconds since the epoch
  * 88  u64  1 when frames before the end may carry a producer, else 0
- * 96  u64  zero
+ * 96  u64  bytes that compression has saved in that segment before the end
  * </pre>
  *
  * @param newestSegmentBase at least {@code segmentBase}
@@ -40,7 +40,8 @@ public record Checkpoint(
         long segmentBase,
         long position,
         FrameChain end,
-        boolean producers) {
+        boolean producers,
+        long savedBytes) {
     /** Bytes of one checkpoint. Less than a sector, which a disk writes whole or not at all. */
     public static final int BYTES = 104;
 
@@ -58,6 +59,19 @@ public record Checkpoint(
         }
     }
 
+    /** Of a segment without compressed frames. */
+    public Checkpoint(
+            long sequence,
+            long incarnation,
+            long firstOffset,
+            long newestSegmentBase,
+            long segmentBase,
+            long position,
+            FrameChain end,
+            boolean producers) {
+        this(sequence, incarnation, firstOffset, newestSegmentBase, segmentBase, position, end, producers, 0);
+    }
+
     /** The first checkpoint of a new partition: nothing was appended yet. */
     public static Checkpoint beginning(long incarnation) {
         return new Checkpoint(
@@ -71,13 +85,34 @@ public record Checkpoint(
     /** The checkpoint that follows this one. */
     public Checkpoint next(long newFirstOffset, long newNewestBase, long newBase, long newPosition, FrameChain newEnd) {
         return new Checkpoint(
-                sequence + 1, incarnation, newFirstOffset, newNewestBase, newBase, newPosition, newEnd, producers);
+                sequence + 1,
+                incarnation,
+                newFirstOffset,
+                newNewestBase,
+                newBase,
+                newPosition,
+                newEnd,
+                producers,
+                savedBytes);
     }
 
     /** Marks that frames before the end carry producers when {@code seen}; the mark is never taken back. */
     public Checkpoint withProducers(boolean seen) {
         return new Checkpoint(
-                sequence, incarnation, firstOffset, newestSegmentBase, segmentBase, position, end, producers || seen);
+                sequence,
+                incarnation,
+                firstOffset,
+                newestSegmentBase,
+                segmentBase,
+                position,
+                end,
+                producers || seen,
+                savedBytes);
+    }
+
+    public Checkpoint withSavedBytes(long saved) {
+        return new Checkpoint(
+                sequence, incarnation, firstOffset, newestSegmentBase, segmentBase, position, end, producers, saved);
     }
 
     /** This checkpoint with a sequence above the other's. */
@@ -92,7 +127,7 @@ public record Checkpoint(
 
     private Checkpoint withSequence(long number) {
         return new Checkpoint(
-                number, incarnation, firstOffset, newestSegmentBase, segmentBase, position, end, producers);
+                number, incarnation, firstOffset, newestSegmentBase, segmentBase, position, end, producers, savedBytes);
     }
 
     public void write(MemorySegment into, long at) {
@@ -105,7 +140,7 @@ public record Checkpoint(
                 .putLong(segmentBase)
                 .putLong(position);
         end.write(out);
-        out.putLong(producers ? 1 : 0).putLong(0);
+        out.putLong(producers ? 1 : 0).putLong(savedBytes);
         ChecksummedFile.seal(slot, MAGIC);
     }
 
@@ -126,7 +161,8 @@ public record Checkpoint(
                     in.getLong(),
                     in.getLong(),
                     FrameChain.read(in),
-                    in.getLong() != 0);
+                    in.getLong() != 0,
+                    in.getLong());
         } catch (IllegalArgumentException impossible) {
             return null;
         }

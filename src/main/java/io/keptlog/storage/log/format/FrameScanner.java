@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.log.format;
 
-import io.keptlog.domain.message.RecordLayout;
+import io.keptlog.storage.frame.BlockTable;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.FrameHeader;
 import io.keptlog.storage.log.format.ScanEnd.Stop;
@@ -125,7 +125,7 @@ public final class FrameScanner {
         List<Hole> holes = new ArrayList<>();
         List<Long> oddFrames = new ArrayList<>();
         FrameVisitor checked = (header, headerCrc, at, frame) -> {
-            if (!recordsFill(frame, header)) {
+            if (!BlockTable.recordsFill(header, header.body(frame))) {
                 oddFrames.add(at);
             }
             visitor.frame(header, headerCrc, at, frame);
@@ -193,22 +193,6 @@ public final class FrameScanner {
         } catch (IOException unreadable) {
             return bytes.sizeBytes();
         }
-    }
-
-    private static boolean recordsFill(MemorySegment frame, FrameHeader header) {
-        long end = FrameHeader.HEADER_BYTES + (long) header.bodyLength();
-        long at = FrameHeader.HEADER_BYTES;
-        for (int i = 0; i < header.count(); i++) {
-            if (end - at < RecordLayout.HEADER_BYTES) {
-                return false;
-            }
-            long length = Integer.toUnsignedLong(frame.get(RecordLayout.U32, at + RecordLayout.LENGTH));
-            if (length < RecordLayout.HEADER_BYTES || length > end - at) {
-                return false;
-            }
-            at += length;
-        }
-        return at == end;
     }
 
     /**

@@ -33,7 +33,8 @@ import org.jspecify.annotations.Nullable;
  *  56  u64  epoch of the last frame
  *  64  u64  append time of the first frame, microseconds since the epoch
  *  72  u64  append time of the last frame
- *  80       zeros
+ *  80  u64  bytes that compression has saved in the segment
+ *  88       zeros
  * 128       per entry: u32 offset less the segment's base, u32 position (at least 4096), u64 append time
  * </pre>
  */
@@ -80,7 +81,8 @@ public final class IndexFile {
                 .putInt(entriesCrc(bytes, incarnation, summary.baseOffset()))
                 .putLong(summary.end().epoch())
                 .putLong(summary.firstAppendTimeMicros())
-                .putLong(summary.end().lastAppendTimeMicros());
+                .putLong(summary.end().lastAppendTimeMicros())
+                .putLong(summary.savedBytes());
         ChecksummedFile.seal(header, MAGIC);
         DurableFiles.replace(files, path, bytes);
     }
@@ -179,7 +181,7 @@ public final class IndexFile {
         long firstTime = in.getLong();
         var end = new FrameChain(endOffset, lastHeaderCrc, epoch, in.getLong());
         try {
-            return new SegmentSummary(baseOffset, endPosition, firstTime, end);
+            return new SegmentSummary(baseOffset, endPosition, firstTime, end, in.getLong());
         } catch (IllegalArgumentException impossible) {
             return null;
         }

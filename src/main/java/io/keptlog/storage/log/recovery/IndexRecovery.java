@@ -67,7 +67,8 @@ final class IndexRecovery {
             var tally = new SegmentTally(new OffsetIndex(baseOffset), EpochHistory.EMPTY, 0);
             FrameChain start = before == null ? scanner.startOf(baseOffset) : before;
             ScanEnd end = scanner.scan(SegmentHeader.FIRST_FRAME_POSITION, start, tally);
-            var summary = new SegmentSummary(baseOffset, end.position(), tally.firstAppendTimeMicros, end.end());
+            var summary = new SegmentSummary(
+                    baseOffset, end.position(), tally.firstAppendTimeMicros, end.end(), tally.savedBytes);
             return new Rebuilt(summary, tally.index, end, bytes.bytesRead());
         }
     }

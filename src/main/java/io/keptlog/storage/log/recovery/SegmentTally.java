@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.log.recovery;
 
+import io.keptlog.storage.frame.BlockTable;
 import io.keptlog.storage.frame.FrameHeader;
 import io.keptlog.storage.log.format.EpochHistory;
 import io.keptlog.storage.log.format.FrameVisitor;
@@ -15,6 +16,9 @@ final class SegmentTally implements FrameVisitor {
     /** Whether a frame carries a producer. */
     boolean producerSeen;
 
+    /** By compression. Counted only by a scan that reads the bodies. */
+    long savedBytes;
+
     SegmentTally(OffsetIndex index, EpochHistory epochs, long firstAppendTimeMicros) {
         this.index = index;
         this.epochs = epochs;
@@ -27,6 +31,9 @@ final class SegmentTally implements FrameVisitor {
         epochs = epochs.with(header.epoch(), header.baseOffset());
         if (firstAppendTimeMicros == 0) {
             firstAppendTimeMicros = header.appendTimeMicros();
+        }
+        if (bytes.byteSize() == header.frameLength()) {
+            savedBytes += BlockTable.savedBytes(header, bytes);
         }
         producerSeen |= header.isRepeatable();
     }

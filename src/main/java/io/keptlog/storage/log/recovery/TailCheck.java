@@ -224,6 +224,7 @@ public final class TailCheck {
                 long first =
                         segment.firstFrame() == null ? 0 : segment.firstFrame().appendTimeMicros();
                 var tally = new SegmentTally(indexes.from(segment.baseOffset(), position), epochs, first);
+                tally.savedBytes = i == start.segment ? start.savedBytes : 0;
                 ScanEnd scanned = scanner.scan(position, chain, tally);
                 epochs = tally.epochs;
                 producerSeen |= tally.producerSeen;
@@ -255,7 +256,8 @@ public final class TailCheck {
     private void addScanned(FoundSegment segment, ScanEnd scanned, SegmentTally tally, long startedAt, boolean sealed)
             throws IOException, DamageFoundException {
         long first = scanned.position() == SegmentHeader.FIRST_FRAME_POSITION ? 0 : tally.firstAppendTimeMicros;
-        var summary = new SegmentSummary(segment.baseOffset(), scanned.position(), first, scanned.end());
+        var summary =
+                new SegmentSummary(segment.baseOffset(), scanned.position(), first, scanned.end(), tally.savedBytes);
         if (!sealed) {
             add(new RecoveredSegment(summary, segment.file(), segment.createdMicros(), false, tally.index));
         } else if (summary.equals(indexes.summaryOnDisk(segment.baseOffset()))) {
@@ -352,7 +354,12 @@ public final class TailCheck {
      * @param missingBase base offset of the checkpoint's segment when it is missing, otherwise −1
      */
     private record ScanStart(
-            int segment, long position, @Nullable FrameChain chain, boolean producersBelow, long missingBase) {
+            int segment,
+            long position,
+            @Nullable FrameChain chain,
+            boolean producersBelow,
+            long missingBase,
+            long savedBytes) {
         /**
          * Starts at the older of the two checkpoints if possible. So the frames just below the newest checkpoint are read as well, and a log that
          * lost them is not taken for intact. Starts at the beginning of the segment if one read covers it anyway. Without a checkpoint, starts
@@ -361,7 +368,7 @@ public final class TailCheck {
         static ScanStart choose(CheckpointFile.Content evidence, List<FoundSegment> kept) {
             Checkpoint newest = evidence.newest();
             if (newest == null) {
-                return new ScanStart(kept.size() - 1, SegmentHeader.FIRST_FRAME_POSITION, null, true, -1);
+                return new ScanStart(kept.size() - 1, SegmentHeader.FIRST_FRAME_POSITION, null, true, -1, 0);
             }
             Checkpoint older = evidence.older();
             boolean olderIsBelow = older != null
@@ -379,8 +386,9 @@ public final class TailCheck {
                     && from.position() == SegmentHeader.FIRST_FRAME_POSITION
                     && kept.getFirst().firstFrame() == null;
             return from.position() <= FileFrameBytes.RECOVERY_READ_BYTES && !onlyCheckpointKnows
-                    ? new ScanStart(before, SegmentHeader.FIRST_FRAME_POSITION, null, from.producers(), missingBase)
-                    : new ScanStart(before, from.position(), from.end(), from.producers(), missingBase);
+                    ? new ScanStart(before, SegmentHeader.FIRST_FRAME_POSITION, null, from.producers(), missingBase, 0)
+                    : new ScanStart(
+                            before, from.position(), from.end(), from.producers(), missingBase, from.savedBytes());
         }
 
         private static boolean exists(List<FoundSegment> kept, long baseOffset) {

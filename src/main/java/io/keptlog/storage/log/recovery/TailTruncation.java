@@ -212,7 +212,8 @@ final class TailTruncation {
         }
         Checkpoint before = evidence == null ? Checkpoint.beginning(incarnation) : evidence;
         Checkpoint now = before.next(firstOffset, tail.segmentBase(), tail.segmentBase(), tail.position(), tail.end())
-                .withProducers(found.producers().seen());
+                .withProducers(found.producers().seen())
+                .withSavedBytes(found.segments().getLast().summary().savedBytes());
         if (evidence != null && !rewritten && !found.evidence().damaged() && now.saysTheSameAs(evidence)) {
             return evidence;
         }

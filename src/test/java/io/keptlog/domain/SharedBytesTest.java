@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.keptlog.cluster.support;
+package io.keptlog.domain;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.keptlog.domain.Deadline;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.keptlog.cluster.support;
+package io.keptlog.domain;
 
-import io.keptlog.domain.Deadline;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Limits the memory that all partitions of a broker use for one purpose. So that a slow partition does not stop the others, a partition gets at most half of
+ * Limits the memory that all partitions of a server use for one purpose. So that a slow partition does not stop the others, a partition gets at most half of
  * what the others leave free, and a quarter is reserved for partitions that have nothing. Thread-safe.
  */
 public final class SharedBytes {
