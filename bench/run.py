@@ -4,11 +4,13 @@
 
     bench/run.sh [--seconds 3] [--rounds 5] [--only PATTERN] [--jar JAR] [--baseline OTHER.jar] [--netty]
                  [--durable-streams BINARY] [--iggy BINARY] [--redis]
+    bench/run.sh --short --durable-streams BINARY
     bench/run.sh --start [--jar JAR]
 
 The first column is target/keptlog.jar. Beside it run a plain servlet in the same Tomcat, which is the most that this machine and this web server can
 do, and what the options name: another build, Electric's server (cargo install durable-streams), Apache Iggy, and Redis.
-The table is also written to target/bench.md.
+A second table shows varied JSON logs with each stored_compression: their bytes on disk, and the rate that a disk of 125 MB/s would allow.
+The tables are also written to target/bench.md. --short measures the rows of docs/performance.md, in about seven minutes.
 With --start, it measures the time until the server is ready, and its first seconds under load. A keptlog.aot beside a jar is used as its cache.
 Needs wrk, a JDK 25 and an otherwise idle machine. The load generator takes a part of that machine, so only the ratios mean something.
 """
@@ -31,11 +33,16 @@ import time
 import urllib.request
 import zipfile
 
+import json_logs
+
 HERE = pathlib.Path(__file__).resolve().parent
 JAVA = shutil.which("java", path=os.environ.get("JAVA_HOME", "/usr/lib/jvm/temurin-25-jdk-amd64") + "/bin") or "java"
 WARM_UP_SECONDS = 30
 WARM_UP_MORE_MAX = 30
 MESSAGE_BYTES = 256
+LOG_BATCHES = 300
+LOG_LINES = 100
+SLOW_DISK_BYTES_PER_SECOND = 125e6
 
 
 def free_port():
@@ -97,6 +104,11 @@ class Process:
         fields = pathlib.Path(f"/proc/{self.process.pid}/{file}").read_text().rsplit(")", 1)[1].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
+    def written_bytes(self) -> int:
+        """What the process has sent to the disk, with pages that it wrote more than once."""
+        fields = dict(line.split(": ") for line in pathlib.Path(f"/proc/{self.process.pid}/io").read_text().splitlines())
+        return int(fields["write_bytes"])
+
     def close(self):
         self.process.terminate()
         try:
@@ -118,7 +130,7 @@ class IggyApi(Process):
         login = json.loads(self.json("/users/login", {"username": "root", "password": "root-pass-1"}))
         self.authorization = "Bearer " + login["access_token"]["token"]
 
-    def topic(self, durability):
+    def topic(self, durability, **more):
         """The messages of a new topic, so that each row starts with an empty log."""
         if not self.topics:
             self.log_in()
@@ -129,7 +141,7 @@ class IggyApi(Process):
         name = f"t{self.topics}"
         self.json("/streams/bench/topics", {
             "name": name, "partitions_count": 1, "compression_algorithm": "none", "message_expiry": 0, "max_topic_size": 0,
-            "options": self.options(durability)})
+            "options": self.options(durability) | more})
         return f"/streams/bench/topics/{name}/messages"
 
     def options(self, durability):
@@ -165,6 +177,15 @@ class Keptlog(IggyApi):
         super().__init__(
             name, [JAVA, "-Xmx1g", *options, "-jar", str(jar), "--server.port={port}", "--keptlog.data-dir={directory}/data"],
             {"KEPTLOG_ROOT_USERNAME": "root", "KEPTLOG_ROOT_PASSWORD": "root-pass-1"})
+
+    def logs(self, batches: list[list[str]], compression: str) -> "Load":
+        path = self.topic("persisted", stored_compression=compression).replace("/messages", "/events")
+        return Load(self, "POST", path, ["\n".join(lines) for lines in batches], "application/x-ndjson")
+
+    def stored_bytes(self) -> float:
+        """Of the newest topic's frames, to three digits or more. The files also have space that is allocated ahead."""
+        number, unit = json.loads(self.call("GET", f"/streams/bench/topics/t{self.topics}"))["size"].split()
+        return float(number) * 1000 ** ["B", "KB", "MB", "GB"].index(unit.upper())
 
 
 class Iggy(IggyApi):
@@ -239,6 +260,8 @@ class DurableStreams(Process):
         self.streams = 0
 
     def stream(self, content_type):
+        if self.streams:
+            self.call("DELETE", f"/v1/stream/s{self.streams}")
         self.streams += 1
         path = f"/v1/stream/s{self.streams}"
         self.call("PUT", path, b"", {"Content-Type": content_type})
@@ -251,6 +274,13 @@ class DurableStreams(Process):
         body = json.dumps([{"payload": p} for p in payloads(count, size)])
         return Load(self, "POST", self.stream("application/json"), body, "application/json")
 
+    def logs(self, batches: list[list[str]]) -> "Load":
+        return Load(self, "POST", self.stream("application/json"), [f"[{','.join(lines)}]" for lines in batches], "application/json")
+
+    def stored_bytes(self) -> float:
+        """Of the newest stream's file, without the write-ahead log."""
+        return max(file.stat().st_size for file in pathlib.Path(self.directory, "data", "streams").rglob(f"*s{self.streams}*") if file.is_file())
+
     def poll(self, count, _raw):
         path = self.stream("application/json")
         self.call("POST", path, json.dumps([{"payload": p} for p in payloads(count, MESSAGE_BYTES)]).encode(),
@@ -259,7 +289,7 @@ class DurableStreams(Process):
 
 
 class Load:
-    """One request that wrk repeats."""
+    """One request that wrk repeats. A list of bodies is sent in turns."""
 
     def __init__(self, server, method, path, body="", content_type=None, accept="application/json"):
         self.server = server
@@ -269,6 +299,12 @@ class Load:
             headers["Content-Type"] = content_type
         self.script = os.path.join(server.directory, f"load{time.monotonic_ns()}.lua")
         lines = [f'wrk.method="{method}"', *(f'wrk.headers["{n}"]="{v}"' for n, v in headers.items()), f"wrk.body=[==[{body}]==]"]
+        if isinstance(body, list):
+            lines[-1] = "\n".join([
+                "local all, turn = {" + ",".join(f"[==[{one}]==]" for one in body) + "}, 0",
+                "function init() for i, body in ipairs(all) do all[i] = wrk.format(nil, nil, nil, body) end end",
+                "function request() turn = turn % #all + 1 return all[turn] end"])
+        self.requests = 0
         pathlib.Path(self.script).write_text("\n".join(lines if body else lines[:-1]))
 
     def run(self, connections, seconds):
@@ -280,6 +316,7 @@ class Load:
             print(f"  {self.server.name}:", *re.findall(r"\d+ requests|Non-2xx.*|Socket errors.*", out))
         sent = int(re.search(r"(\d+) requests in", out).group(1))
         requests = sent - sum(map(int, re.findall(r"Non-2xx.*: (\d+)", out)))
+        self.requests += requests
         number, unit = re.search(r"99%\s+([\d.]+)(us|ms|s)", out).groups()
         return Result(
             float(re.search(r"Requests/sec:\s+([\d.]+)", out).group(1)) * requests / max(1, sent),
@@ -314,12 +351,12 @@ class Result:
         return Result(*(statistics.median(getattr(r, name) for r in results) for name in ("rate", "p99_ms", "cpu_us")))
 
 
-def measure(loads, connections, seconds, rounds, warm_up):
+def measure(loads, connections, seconds, rounds, warm_up, more_max=WARM_UP_MORE_MAX):
     """The medians of several rounds, in which the loads take turns."""
     for load in loads.values():
         load.run(connections, warm_up if isinstance(load.server, (Keptlog, Plain)) else 2)
         # On few cores, the compilers may need longer.
-        for _ in range(WARM_UP_MORE_MAX):
+        for _ in range(more_max):
             before = load.server.compiler_seconds()
             load.run(connections, 2)
             if load.server.compiler_seconds() - before < 0.05:
@@ -334,6 +371,7 @@ def measure(loads, connections, seconds, rounds, warm_up):
 ROWS = [("produce", 1, "replicated", 64), ("produce", 1, "persisted", 64), ("produce", 1, "replicated", 1), ("produce", 1, "persisted", 1),
         ("produce", 100, "replicated", 16), ("produce", 100, "persisted", 16), ("produce", 1000, "replicated", 16),
         ("produce", 1000, "persisted", 16), ("poll", 1, "json", 64), ("poll", 1000, "json", 16), ("poll", 1000, "raw", 16)]
+SHORT_ROWS = [ROWS[i] for i in (0, 1, 5, 7, 8, 10)]
 
 
 def loads_of(row, servers):
@@ -348,6 +386,28 @@ def loads_of(row, servers):
         else:
             loads[server.name] = server.poll(count, form == "raw")
     return {name: load for name, load in loads.items() if load}
+
+
+def measure_logs(keptlog: Keptlog, peer: DurableStreams | None, seconds: int, rounds: int, more_max: int) -> list[str]:
+    """One table. The rate on a slow disk is calculated: the measured rate, or less if that disk could not write so many bytes."""
+    batches = json_logs.batches(LOG_BATCHES, LOG_LINES)
+    line_bytes = statistics.mean(len(line) for lines in batches for line in lines)
+    rows = []
+    for compression in ("zstd", "lz4", "none", *([""] if peer else [])):
+        server = peer if peer and not compression else keptlog
+        load = keptlog.logs(batches, compression) if compression or not peer else peer.logs(batches)
+        written = server.written_bytes()
+        result = measure({"": load}, 16, seconds, rounds, 8 if compression == "zstd" else 2, more_max)[""]
+        lines = load.requests * LOG_LINES
+        written_each = (server.written_bytes() - written) / lines
+        rate = result.rate * LOG_LINES
+        rows.append((f"{server.name} {compression}".strip(), rate, result.cpu_us, server.stored_bytes() / lines, written_each,
+                     min(rate, SLOW_DISK_BYTES_PER_SECOND / written_each)))
+    last = rows[-1]
+    return [f"| {LOG_LINES} JSON logs of {line_bytes:.0f} B, persisted, 16 connections | logs/s | processor µs a request | stored B a log | : {last[0]} "
+            f"| written B a log | logs/s at 125 MB/s, calculated | : {last[0]} |", "|---" * 8 + "|",
+            *(f"| {name} | {rate:.0f} | {cpu:.0f} | {stored:.0f} | {stored / last[3]:.2f} | {written:.0f} | {slow:.0f} | {slow / last[5]:.2f} |"
+              for name, rate, cpu, stored, written, slow in rows)]
 
 
 def measure_start(jar, rounds):
@@ -376,11 +436,15 @@ def main():
     parser.add_argument("--redis", action="store_true", help="also redis-server, from the path")
     parser.add_argument("--netty", action="store_true", help="also a plain Netty handler")
     parser.add_argument("--start", action="store_true", help="only the start and the first seconds")
+    parser.add_argument("--short", action="store_true", help="fewer rows, in 9 rounds of 1 s after a shorter warm-up")
     options = parser.parse_args()
+    if options.short:
+        options.seconds, options.rounds = 1, 9
+    first_warm_up, later_warm_up, more_max = (8, 2, 4) if options.short else (WARM_UP_SECONDS, 5, WARM_UP_MORE_MAX)
     if options.start:
         measure_start(options.jar, options.rounds)
         return
-    table = ["| what | server | requests/s | p99 ms | processor µs a request | Keptlog : this |", "|---|---|---|---|---|---|"]
+    table = ["| what | server | requests/s | p99 ms | processor µs a request | rate, Keptlog : this | processor, Keptlog : this |", "|---" * 7 + "|"]
     print("\n".join(table))
     with contextlib.ExitStack() as stack:
         servers = [Keptlog("Keptlog", options.jar)]
@@ -398,18 +462,24 @@ def main():
         # All servers get requests of the same size.
         Plain.authorization = DurableStreams.authorization = servers[0].authorization
         warm = set()
-        for row in ROWS:
+        for row in SHORT_ROWS if options.short else ROWS:
             name = f"{row[0]} {row[1]} × {1024 if row[:2] == ('produce', 1) else MESSAGE_BYTES} B, {row[2]}, {row[3]} connections"
             if not re.search(options.only, name):
                 continue
             # The JVM compiles each kind of request anew.
             path = (row[0], row[1] > 1)
-            results = measure(loads_of(row, servers), row[3], options.seconds, options.rounds, 5 if path in warm else WARM_UP_SECONDS)
+            results = measure(loads_of(row, servers), row[3], options.seconds, options.rounds,
+                              later_warm_up if path in warm else first_warm_up, more_max)
             warm.add(path)
             for server, r in results.items():
                 ratio = results["Keptlog"].rate / r.rate
-                table.append(f"| {name} | {server} | {r.rate:.0f} | {r.p99_ms:.1f} | {r.cpu_us:.0f} | {ratio:.2f} |")
+                cost = results["Keptlog"].cpu_us / r.cpu_us
+                table.append(f"| {name} | {server} | {r.rate:.0f} | {r.p99_ms:.1f} | {r.cpu_us:.0f} | {ratio:.2f} | {cost:.2f} |")
                 print(table[-1], flush=True)
+        if re.search(options.only, "JSON logs"):
+            logs = measure_logs(servers[0], servers[-1] if options.durable_streams else None, options.seconds, options.rounds, more_max)
+            print("", *logs, sep="\n")
+            table += ["", *logs]
     target = HERE.parent / "target"
     target.mkdir(exist_ok=True)
     (target / "bench.md").write_text("\n".join(table) + "\n")
