@@ -25,6 +25,9 @@ RUN jlink --output /opt/jre --no-header-files --no-man-pages --compress=zip-6 \
 
 FROM runtime AS trained
 COPY --from=build /app /app
+# The library would unpack its native part into /tmp, which Docker mounts noexec when it is a tmpfs.
+RUN cd /tmp && native="linux/$(uname -m | sed s/x86_64/amd64/)" \
+ && jar xf /app/lib/zstd-jni-*.jar "$native" && install -m 0644 "$native"/*.so /app/lib/libzstd-jni.so
 # The JVM loads every class of its cache, so a single node starts sooner and needs less memory without those of a cluster.
 RUN /opt/jre/bin/java -Xlog:aot=error -XX:AOTCacheOutput=/app/keptlog.aot -cp /app/keptlog.jar io.keptlog.TrainingRun 10 single \
  && /opt/jre/bin/java -Xlog:aot=error -XX:AOTCacheOutput=/app/cluster-keptlog.aot -cp /app/keptlog.jar io.keptlog.TrainingRun
@@ -41,7 +44,7 @@ COPY LICENSE /app/LICENSE
 # The volume takes over the owner of this directory.
 RUN install -d -o 10001 -g 10001 -m 0750 /data
 # For `docker exec NAME keptlog …`.
-RUN printf '#!/bin/sh\nexec /opt/jre/bin/java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -jar /app/keptlog.jar "$@"\n' > /usr/local/bin/keptlog \
+RUN printf '#!/bin/sh\nexec /opt/jre/bin/java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -DZstdNativePath=/app/lib/libzstd-jni.so -jar /app/keptlog.jar "$@"\n' > /usr/local/bin/keptlog \
  && chmod 0755 /usr/local/bin/keptlog
 USER 10001:10001
 WORKDIR /app
@@ -55,4 +58,4 @@ HEALTHCHECK --interval=15s --timeout=5s --start-period=60s --retries=3 \
 # The heap gets two fifths of the container's memory. The JVM takes about 170 MB besides, the health check some; the rest is for pages of
 # segments, which the kernel counts to the container as well. Native memory that was used once is given back every ten seconds.
 # Without the cache, or with one that does not fit, it starts as well. The cache's objects must fit into the initial heap, which is tiny in a small container.
-ENTRYPOINT ["/bin/bash", "-c", "exec /opt/jre/bin/java -XX:AOTCache=/app/${KEPTLOG_CLUSTER_METADATA_URI:+cluster-}keptlog.aot \"$@\"", "java", "-XX:MinHeapSize=64m", "-XX:MaxRAMPercentage=40", "-XX:TrimNativeHeapInterval=10000", "-XX:+ExitOnOutOfMemoryError", "-jar", "/app/keptlog.jar"]
+ENTRYPOINT ["/bin/bash", "-c", "exec /opt/jre/bin/java -XX:AOTCache=/app/${KEPTLOG_CLUSTER_METADATA_URI:+cluster-}keptlog.aot \"$@\"", "java", "-XX:MinHeapSize=64m", "-XX:MaxRAMPercentage=40", "-XX:TrimNativeHeapInterval=10000", "-XX:+ExitOnOutOfMemoryError", "-DZstdNativePath=/app/lib/libzstd-jni.so", "-jar", "/app/keptlog.jar"]

@@ -167,6 +167,7 @@ public record FrameHeader(
      * @param position of the frame in its file; part of the checksum. For an entry of a ledger, the entry number
      * @return the header's CRC, which is the {@code previous} of the next frame
      */
+    @SuppressWarnings("EnumOrdinal") // the order of StoredCompression is part of the format
     public int write(MemorySegment into, long at, long position) {
         into.set(U32, at + MAGIC, MAGIC_VALUE);
         into.set(U32, at + LENGTH, frameLength());
