@@ -129,6 +129,14 @@ class ClusterHttpTest {
         }
     }
 
+    @Test
+    void aGroupSharesWorkThroughEitherBrokerAndEachPartitionIsCountedOnce() {
+        try (ConfigurableApplicationContext second = startBroker("second")) {
+            LocalCluster.awaitSyncedBookies(clientOf(second), 3);
+            ClaimsThroughTwoBrokers.check(client, clientOf(second));
+        }
+    }
+
     /** One of the two brokers owns the partition, and the other one forwards. */
     @Test
     void bothBrokersRefuseWhatIsMeantForAnEarlierIncarnationOrAnotherOffset() {
