@@ -10,6 +10,7 @@ public interface EventHandler {
      *
      * @throws RejectException makes the event a dead letter now
      * @throws RetryException retries it after a pause of your choice
+     * @throws ReturnException gives it back without counting the delivery
      * @throws Exception retries it after the group's back-off, until the group's {@code max_deliveries} make it a dead letter
      */
     void handle(Event event) throws Exception;

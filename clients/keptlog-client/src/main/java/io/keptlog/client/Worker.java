@@ -136,6 +136,7 @@ public final class Worker implements AutoCloseable {
         backoff.reset();
         claim.gaps.forEach(listener::onGap);
         if (claim.events.isEmpty()) {
+            listener.onIdle();
             // A server that shuts down answers at once.
             return System.nanoTime() - startNanos < CLAIM_WAIT.toNanos() / 2 ? backoff.nextMillis(null) : 0;
         }
@@ -186,7 +187,7 @@ public final class Worker implements AutoCloseable {
             }
         }
         claim.acknowledge(events.subList(0, done));
-        if (failure != null) {
+        if (failure != null && !(failure instanceof ReturnException)) {
             Event failed = events.get(done++);
             claim.fail(failed, failure);
             listener.onFailure(failed, failure);

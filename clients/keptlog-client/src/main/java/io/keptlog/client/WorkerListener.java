@@ -25,6 +25,9 @@ public interface WorkerListener {
                         + why.getMessage());
     }
 
+    /** A thread has found nothing to claim. Events may still wait for a retry, or be with another worker. Logs nothing. */
+    default void onIdle() {}
+
     /** Claims have begun to fail. The worker keeps trying. */
     default void onOutage(KeptlogException why) {
         Connection.LOG.log(Level.WARNING, "Cannot claim events, and retrying: " + why.getMessage());
