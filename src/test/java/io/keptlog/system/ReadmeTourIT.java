@@ -80,9 +80,9 @@ class ReadmeTourIT {
                 .doesNotContain("command not found")
                 .doesNotContain("\"reason\"");
         assertThat(count(seen, "README.md came back byte for byte")).as(seen).isEqualTo(2);
-        assertThat(count(seen, "\"stored_offset\":1")).as(seen).isEqualTo(2);
-        assertThat(count(seen, "Zmlyc3Qgb3JkZXI="))
-                .as("the first order, before and after the kill")
+        assertThat(count(seen, "\"stored_offset\":0")).as(seen).isEqualTo(2);
+        assertThat(count(seen, "\"data\":{\"order\": 1039"))
+                .as("the order, once before and once after the kill")
                 .isEqualTo(2);
         assertThat(seen.strip()).as("nothing to report").endsWith("[]");
     }
