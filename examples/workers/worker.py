@@ -39,7 +39,7 @@ while True:
     if (claim := post("/claims?wait=20s")) and claim["events"]:
         try:
             bill(claim["events"][0])
-        except Exception as error:
+        except Exception as error:  # noqa: BLE001 - whatever went wrong, the group retries the event.
             post(f"/claims/{claim['claim_id']}/release", {"reason": repr(error)})
         else:
             post(f"/claims/{claim['claim_id']}/ack")
