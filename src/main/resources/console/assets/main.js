@@ -18,6 +18,8 @@ import {settingsPage} from './pages/settings.js';
 import {messagesPage} from './pages/messages.js';
 import {producePage} from './pages/produce.js';
 import {consumersPage} from './pages/consumers.js';
+import {groupsPage} from './pages/groups.js';
+import {groupPage} from './pages/group.js';
 import {replicationPage} from './pages/replication.js';
 import {recoveryPage} from './pages/recovery.js';
 import {clusterPage} from './pages/cluster.js';
@@ -36,6 +38,8 @@ const ROUTES = [
   ['streams/:stream/topics/:topic/durability', durabilityPage],
   ['streams/:stream/topics/:topic/settings', settingsPage],
   ['streams/:stream/topics/:topic/replication', replicationPage],
+  ['groups', groupsPage],
+  ['groups/:stream/:topic/:group', groupPage],
   ['recovery', recoveryPage],
   ['cluster', clusterPage],
   ['users', usersPage],
@@ -84,6 +88,7 @@ function navigation() {
   const links = [
     ['Overview', '', () => may('read_servers')],
     ['Streams', 'streams', seesStreams],
+    ['Groups', 'groups', () => seesStreams() || may('read_topics')],
     ['Recovery', 'recovery', () => may('read_servers')],
     ['Users', 'users', () => may('read_users')],
     ['Cluster', 'cluster', () => inCluster && may('read_servers')],

@@ -2,6 +2,7 @@
 // Everything about one message: its payload as JSON, text or hex, its headers, and what can be done with it.
 import * as bytes from './bytes.js';
 import * as format from './format.js';
+import {headersOf, valueText} from './event.js';
 import {h} from './dom.js';
 import {download} from './download.js';
 import {ICONS} from './icons.js';
@@ -12,7 +13,7 @@ const SHOWN_BYTES = 64 * 1024;
 const VIEWS = {json: 'JSON', text: 'Text', hex: 'Hex'};
 
 export function messageDetails(frame, message, content) {
-  const {header, partition, offset, user_headers: headers} = message;
+  const {header, partition, offset, event} = message;
   return h(
     'div',
     {class: 'message-body'},
@@ -25,12 +26,14 @@ export function messageDetails(frame, message, content) {
       frame.allows('send_messages') && h('a', {class: 'button small', href: `#${frame.at}/produce?copy=${partition}:${offset}`}, 'Produce a copy'),
     ),
     facts([
+      event.key !== undefined && ['Key', h('span', {class: 'verbatim', data: {name: 'key'}}, valueText(event.key))],
+      event.content_type !== undefined && ['Content type', h('span', {class: 'verbatim', data: {name: 'content-type'}}, event.content_type)],
       ['Message ID', h('span', {class: 'verbatim', data: {name: 'id'}}, String(header.id))],
       ['Appended', format.time(header.timestamp)],
       String(header.origin_timestamp) !== '0' && ['Sent', format.time(header.origin_timestamp)],
       ['Checksum', h('span', {class: 'verbatim'}, String(header.checksum))],
     ]),
-    userHeaders(headers),
+    userHeaders(typeof message.user_headers === 'string' ? message.user_headers : headersOf(message)),
   );
 }
 
@@ -68,7 +71,7 @@ function userHeaders(headers) {
   );
 }
 
-/** A message as a line of a download, in the form of `keptlog tail -o json`. */
+/** A message as a line of JSON, in the form of `keptlog tail -o json`. */
 export function messageJson({partition, offset, header, payload: encoded, user_headers: headers}) {
   return {
     partition_id: Number(partition),

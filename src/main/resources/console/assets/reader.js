@@ -116,7 +116,7 @@ export class MessageReader {
     const all = [];
     let at = start;
     while (at < end) {
-      const query = new URLSearchParams({partition_id: partition, kind: 'offset', value: at, count: end - at});
+      const query = new URLSearchParams({partition_id: partition, kind: 'offset', value: at, count: end - at, with_event: true});
       if (this.#persisted) {
         query.set('visibility', 'persisted');
       }
@@ -152,6 +152,12 @@ export class MessageReader {
       known.from_offset = min(known.from_offset, gap.from_offset);
     }
   }
+}
+
+/** The offsets that a partition has, without `to`. */
+export function offsets({current_offset: newest, messages_count: count}) {
+  const to = BigInt(count) === 0n ? 0n : BigInt(newest) + 1n;
+  return {from: to - BigInt(count), to};
 }
 
 /** The offset of a partition's first message at or after this time; null if there is none. */

@@ -38,6 +38,11 @@ export function empty(title, text, ...actions) {
   return h('div', {class: 'empty'}, h('p', {class: 'empty-title'}, title), h('p', {}, text), actions);
 }
 
+/** One figure in a row of the class `tiles`. */
+export function tile(name, value, detail) {
+  return h('div', {class: 'tile'}, h('span', {class: 'tile-name'}, name), h('span', {class: 'tile-value'}, value), h('span', {class: 'tile-detail'}, detail));
+}
+
 /** Names and values side by side. */
 export function facts(pairs) {
   return h('dl', {class: 'facts'}, pairs.filter(Boolean).map(([name, value]) => h('div', {}, h('dt', {}, name), h('dd', {}, value))));

@@ -22,7 +22,7 @@ import java.util.stream.Stream;
 // The sets are immutable.
 @SuppressWarnings("ImmutableEnumChecker")
 enum PollExtras {
-    PLAIN("wait"),
+    PLAIN("wait", "with_event"),
     /** A stream waits anyway. */
     STREAM("wait", "ids"),
     DEFERRED("wait_us", "min_count", "max_bytes", "request_timeout_us", "consistency");

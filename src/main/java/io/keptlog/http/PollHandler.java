@@ -110,6 +110,7 @@ class PollHandler {
             return;
         }
         Duration wait = maxWait(request.getParameter("wait"));
+        boolean withEvent = WireValues.flag(request.getParameter("with_event"), "with_event");
         examine(PollExtras.PLAIN, wanted, wait, request, response);
         try (Polled polled = await(wanted, wait, at, request, response)) {
             response.setStatus(HttpServletResponse.SC_OK);
@@ -117,7 +118,7 @@ class PollHandler {
                 replyRaw(polled, response);
             } else {
                 response.setContentType(MediaType.APPLICATION_JSON_VALUE);
-                writer.writeJson(polled, response.getOutputStream());
+                writer.writeJson(polled, withEvent, response.getOutputStream());
             }
         }
     }

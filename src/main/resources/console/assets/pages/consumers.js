@@ -3,8 +3,9 @@
 import * as format from '../format.js';
 import {get, path, remove} from '../api.js';
 import {h} from '../dom.js';
+import {groupsTable} from '../groups.js';
 import {readTopic, topicFrame} from '../topic-frame.js';
-import {button, confirmByName, empty, pill, table} from '../ui.js';
+import {button, card, confirmByName, empty, pill, table} from '../ui.js';
 import {OFFSET_POLICIES} from '../words.js';
 
 const KINDS = {consumer: 'consumer', consumer_group: 'consumer group'};
@@ -13,14 +14,15 @@ const OPEN_MAX = 3;
 
 export async function consumersPage({params, signal, again}) {
   const frame = await readTopic(params, signal);
-  const {consumers: positions, more} = await get(`${frame.at}/consumers`, {signal});
+  const [{consumers: positions, more}, groups] = await Promise.all([get(`${frame.at}/consumers`, {signal}), get(`${frame.at}/consumer-groups`, {signal})]);
+  const ofTopic = groups.map((group) => ({...group, stream_id: frame.stream.id, topic_id: frame.topic.id}));
   const policy = frame.topic.options.consumer_offset_durability?.value;
   const consumers = Object.values(Object.groupBy(positions, (p) => `${p.consumer_kind} ${p.consumer_id}`)).toSorted((a, b) => name(a[0]).localeCompare(name(b[0]), 'en', {numeric: true}));
   const content =
     consumers.length === 0
-      ? empty('No consumers yet', 'A consumer appears here once it stores its offset.')
+      ? groups.length === 0 && empty('No consumers yet', 'A consumer appears here once it stores its offset.')
       : [h('p', {class: 'hint'}, more && 'There are more consumers than can be listed. ', OFFSET_POLICIES[policy]?.text ?? ''), consumers.map((c) => consumer(frame, c, consumers.length <= OPEN_MAX, again))];
-  return {title: `Consumers of ${frame.topic.name}`, node: topicFrame(frame, '/consumers', content)};
+  return {title: `Consumers of ${frame.topic.name}`, node: topicFrame(frame, '/consumers', [groups.length > 0 && card('Groups', groupsTable(ofTopic)), content])};
 }
 
 /** The consumer's name, or its number. */

@@ -5,9 +5,10 @@ import * as format from '../format.js';
 import {stringify} from '../json.js';
 import {fill, h, icon, refill} from '../dom.js';
 import {download} from '../download.js';
+import {asEvent, headersOf, valueText} from '../event.js';
 import {ICONS} from '../icons.js';
 import {messageDetails, messageJson} from '../message.js';
-import {MessageReader, max, offsetAt} from '../reader.js';
+import {MessageReader, max, offsetAt, offsets} from '../reader.js';
 import {get} from '../api.js';
 import {partitionOptions, readTopic, topicFrame} from '../topic-frame.js';
 import {button, card, empty, errorBox, field, form, input, notice, select} from '../ui.js';
@@ -86,7 +87,7 @@ function controls(frame, wish, show) {
     h(
       'div',
       {class: 'row'},
-      h('div', {class: 'field wide'}, h('label', {htmlFor: 'search'}, 'Search'), input('search', {id: 'search', type: 'search', placeholder: 'Payload, header', value: wish.search})),
+      h('div', {class: 'field wide'}, h('label', {htmlFor: 'search'}, 'Search'), input('search', {id: 'search', type: 'search', placeholder: 'Payload, key, type, header', value: wish.search})),
       field('Partition', select('partition', [['all', 'All partitions'], ...partitionOptions(frame.topic)], wish.partition)),
       field('Start at', from),
       offset,
@@ -213,14 +214,13 @@ async function results(place, frame, wish, live, signal) {
     'table',
     {role: 'table', class: 'data message-table'},
     h('caption', {class: 'hidden'}, `Messages, ${newestFirst ? 'newest' : 'oldest'} first`),
-    h('thead', {role: 'rowgroup'}, h('tr', {role: 'row'}, ['Time (UTC)', 'Partition', 'Offset', 'Payload', 'Size'].map((t) => h('th', {role: 'columnheader', scope: 'col', class: t === 'Size' && 'number'}, t)))),
+    h('thead', {role: 'rowgroup'}, h('tr', {role: 'row'}, ['Time (UTC)', 'Partition', 'Offset', 'Key', 'Payload', 'Size'].map((t) => h('th', {role: 'columnheader', scope: 'col', class: t === 'Size' && 'number'}, t)))),
     rows,
   );
-  const save = button('Download', () => (shown.length === 0 ? notice('There are no messages to download.', 'bad') : download(`${frame.topic.name}.jsonl`, shown.map((m) => `${stringify(messageJson(m))}\n`).join(''))), {kind: 'quiet-button', picture: ICONS.download, title: 'Download the messages below as JSON lines'});
   const ranges = await wantedRanges(frame, wish, signal);
   reader = new MessageReader(frame.at, ranges, {backwards: newestFirst, persisted: wish.persisted});
   const following = newestFirst && liveSwitch(frame, wish, {live, reader, ranges, matches, show: arrived, notes, left: signal});
-  refill(place, card(null, h('div', {class: 'list-head'}, status, h('div', {class: 'actions'}, following, save)), notes, table, h('div', {class: 'actions centred'}, more, stop)));
+  refill(place, card(null, h('div', {class: 'list-head'}, status, h('div', {class: 'actions'}, following, downloads(frame, shown, newestFirst))), notes, table, h('div', {class: 'actions centred'}, more, stop)));
   table.hidden = true;
   if (matches === null) {
     await load();
@@ -228,6 +228,17 @@ async function results(place, frame, wish, live, signal) {
     // A search can take long: the page is shown meanwhile.
     load();
   }
+}
+
+/** Buttons that save the messages in the list. Events are saved oldest first, so that they keep their order when they are sent again. */
+function downloads(frame, shown, newestFirst) {
+  const saver = (text, title, ending, content) =>
+    button(text, () => (shown.length === 0 ? notice('There are no messages to download.', 'bad') : download(`${frame.topic.name}.${ending}`, content())), {kind: 'quiet-button', picture: ICONS.download, title});
+  const events = () => (newestFirst ? shown.toReversed() : shown).map((m) => stringify(asEvent(m)));
+  return [
+    saver('Download', 'Download the messages below as events that can be sent again', 'events.json', () => `{"events":[\n${events().join(',\n')}\n]}\n`),
+    saver('JSON lines', 'Download the messages below as keptlog tail -o json prints them', 'jsonl', () => shown.map((m) => `${stringify(messageJson(m))}\n`).join('')),
+  ];
 }
 
 async function wantedPartitions(frame, wish, signal) {
@@ -254,12 +265,7 @@ async function wantedRanges(frame, wish, signal) {
   );
 }
 
-function offsets({current_offset: newest, messages_count: count}) {
-  const to = BigInt(count) === 0n ? 0n : BigInt(newest) + 1n;
-  return {from: to - BigInt(count), to};
-}
-
-/** Whether a message has this text in its payload or headers, in upper or lower case; null when every message does. */
+/** Whether a message has this text in its payload, key, content type or headers, in upper or lower case; null when every message does. */
 function matcher(search) {
   if (search === '') {
     return null;
@@ -271,8 +277,11 @@ function matcher(search) {
   const compact = (text) => unescaped(text).toLowerCase().replace(/\s+/g, ' ').replace(/ ?([{}[\],:]) ?/g, '$1');
   const wantedJson = compact(search);
   const inPayload = (text) => has(text) || has(unescaped(text)) || (/^\s*[{[]/.test(text) && compact(text).includes(wantedJson));
-  return ({payload, user_headers: headers}) =>
-    inPayload(bytes.looseText(bytes.fromBase64(payload))) || (Array.isArray(headers) && headers.some(({key, value}) => has(bytes.headerText(key)) || has(bytes.headerText(value))));
+  return (message) =>
+    inPayload(bytes.looseText(bytes.fromBase64(message.payload))) ||
+    has(valueText(message.event.key ?? '')) ||
+    has(message.event.content_type ?? '') ||
+    headersOf(message).some(({key, value}) => has(bytes.headerText(key)) || has(bytes.headerText(value)));
 }
 
 function progress(reader, found, searched, backwards) {
@@ -362,7 +371,7 @@ const incarnations = (partitions) => partitions.map((p) => `${p.id}:${p.context?
 /** A row, and below it a row with everything, which is made when it is opened. */
 function messageRows(frame, message) {
   const content = bytes.fromBase64(message.payload);
-  const body = h('td', {role: 'cell', colspan: 5});
+  const body = h('td', {role: 'cell', colspan: 6});
   const details = h('tr', {role: 'row', class: 'message-details', hidden: true}, body);
   const opener = h('button', {type: 'button', class: 'opener', 'aria-expanded': 'false'}, icon(ICONS.newer), format.time(message.time).slice(0, 23));
   const toggle = () => {
@@ -379,6 +388,7 @@ function messageRows(frame, message) {
     cell('Time', opener),
     cell('Partition', String(message.partition)),
     cell('Offset', String(message.offset)),
+    h('td', {role: 'cell', class: 'key verbatim', data: {label: 'Key'}}, message.event.key !== undefined && valueText(message.event.key)),
     h('td', {role: 'cell', class: 'preview verbatim', data: {label: 'Payload'}}, bytes.preview(content)),
     h('td', {role: 'cell', class: 'number', data: {label: 'Size'}}, format.bytes(content.length)),
   );

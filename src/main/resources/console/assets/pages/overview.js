@@ -6,7 +6,7 @@ import {fill, h, refill} from '../dom.js';
 import {samples, watch} from '../history.js';
 import {loadNames} from '../names.js';
 import {library, plot} from '../plot.js';
-import {card, empty, errorBox, facts, heading, pill, problemBox} from '../ui.js';
+import {card, empty, errorBox, facts, heading, pill, problemBox, tile} from '../ui.js';
 import {DISK} from '../words.js';
 
 const COUNTS_EVERY_MILLIS = 5_000;
@@ -34,10 +34,6 @@ async function repeat(signal, everyMillis, action) {
     }
     await new Promise((resolve) => setTimeout(resolve, everyMillis));
   }
-}
-
-function tile(name, value, detail) {
-  return h('div', {class: 'tile'}, h('span', {class: 'tile-name'}, name), h('span', {class: 'tile-value'}, value), h('span', {class: 'tile-detail'}, detail));
 }
 
 function showEmptyTiles(tiles, reason) {

@@ -4,11 +4,14 @@ import * as bytes from '../bytes.js';
 import * as format from '../format.js';
 import {ApiError, call, get} from '../api.js';
 import {fill, h} from '../dom.js';
+import {eventHeader, headersOf, valueText} from '../event.js';
 import {ICONS} from '../icons.js';
 import {partitionOptions, readTopic, topicFrame} from '../topic-frame.js';
 import {button, card, choice, empty, facts, field, form, input, pill, select} from '../ui.js';
 import {POLICIES, STORED_IN, spaced} from '../words.js';
 
+/** Iggy's limit for a key, and for the name and the value of a header. */
+const SHORT_BYTES = 255;
 const READERS = {
   text: (text) => bytes.utf8(text),
   hex: (text) => bytes.fromHex(text),
@@ -38,7 +41,7 @@ const noReceipt = () => card('Receipt', h('p', {class: 'hint'}, 'Send a message 
 /** @param place partition and offset, as 2:4711 */
 async function messageAt(frame, place, signal) {
   const [partition, offset] = place.split(':');
-  const {messages} = await get(`${frame.at}/messages?${new URLSearchParams({partition_id: partition, kind: 'offset', value: offset, count: 1})}`, {signal});
+  const {messages} = await get(`${frame.at}/messages?${new URLSearchParams({partition_id: partition, kind: 'offset', value: offset, count: 1, with_event: true})}`, {signal});
   if (messages.length === 0 || String(messages[0].header.offset) !== offset) {
     throw new ApiError(404, {code: 'not_found', reason: `The message at offset ${offset} of partition ${partition} no longer exists.`, field: 'message'});
   }
@@ -62,11 +65,15 @@ function produceForm(frame, receipt, original) {
   // A text area drops carriage returns, so an unedited copy is sent from the original bytes.
   const unedited = payload.value;
   const read = (as) => (isText && as === 'text' && payload.value === unedited ? content : READERS[as](payload.value));
-  const copied = Array.isArray(original?.user_headers) ? original.user_headers : [];
+  const copied = original === null ? [] : headersOf(original);
   const headers = h('div', {class: 'header-rows'}, copied.map(headerRow));
-  const key = input('key');
+  const copiedKey = original?.event.key;
+  const key = input('key', {value: valueText(copiedKey ?? '')});
+  // A key that is not text is shown as hex, so an unedited one is sent from the original bytes.
+  const uneditedKey = key.value;
+  const readKey = () => (copiedKey !== undefined && key.value === uneditedKey ? (original.key ?? '') : bytes.toBase64(bytes.utf8(key.value)));
   const partition = select('partition', partitionOptions(frame.topic), original?.partition ?? '0');
-  const kind = select('kind', [['partition_id', 'A partition'], ['balanced', 'Any partition'], ['messages_key', 'The partition of a key']], 'partition_id');
+  const kind = select('kind', [['partition_id', 'A partition'], ['balanced', 'Any partition'], ['messages_key', 'The partition of a key']], copiedKey === undefined ? 'partition_id' : 'messages_key');
   const partitionField = field('Partition', partition);
   const keyField = field('Key', key, 'Messages with the same key go to the same partition.');
   const adapt = () => {
@@ -82,8 +89,9 @@ function produceForm(frame, receipt, original) {
       choice('Acknowledgement', 'level', levels(frame), 'topic'),
       h(
         'details',
-        {open: copied.length > 0},
-        h('summary', {}, 'Headers and message ID'),
+        {open: copied.length > 0 || original?.event.content_type !== undefined},
+        h('summary', {}, 'Content type, headers and message ID'),
+        field('Content type', input('content_type', {placeholder: 'none', value: original?.event.content_type}), 'With application/json, readers of events get the payload as JSON.'),
         headers,
         button('Add header', () => headers.appendChild(headerRow()).querySelector('input').focus(), {picture: ICONS.plus, kind: 'small'}),
         field('Message ID', input('id', {placeholder: 'chosen by the server'}), 'A UUID or a number. Consumers can use it to detect duplicates.'),
@@ -93,7 +101,7 @@ function produceForm(frame, receipt, original) {
     (values) => {
       // The receipt of the previous message must not stand beside an error of this one.
       fill(receipt, noReceipt());
-      return send(frame, values, read(values.as), headers, receipt);
+      return send(frame, {...values, key: readKey()}, read(values.as), headers, receipt);
     },
     {label: 'Message'},
   );
@@ -112,11 +120,12 @@ function headerRow({key, value} = {}) {
 /** A copied name or value keeps its type and bytes until it is edited. Only text can be edited. */
 function headerField(label, name, copied) {
   const typed = copied !== undefined && copied.kind !== 'string';
-  const control = input(name, {required: true, readonly: typed, value: copied && bytes.headerText(copied), data: {copied: copied ? JSON.stringify(copied) : ''}});
+  const control = input(name, {required: copied?.value !== '', readonly: typed, value: copied && bytes.headerText(copied), data: {copied: copied ? JSON.stringify(copied) : ''}});
   control.addEventListener('input', () => delete control.dataset.copied);
   return field(typed ? `${label} (${copied.kind})` : label, control);
 }
 
+/** @param key in base64 */
 function partitioning({kind, partition, key}) {
   switch (kind) {
     case 'partition_id': {
@@ -125,7 +134,7 @@ function partitioning({kind, partition, key}) {
       return {kind, value: bytes.toBase64(value)};
     }
     case 'messages_key':
-      return {kind, value: bytes.toBase64(bytes.utf8(key))};
+      return {kind, value: key};
     default:
       return {kind, value: ''};
   }
@@ -144,12 +153,24 @@ async function send(frame, values, payload, headers, receipt) {
     user_headers: rows.length === 0 ? undefined : rows.map(([key, value]) => ({key, value})),
   };
   const began = performance.now();
-  const reply = await call('POST', `${frame.at}/messages${values.level === 'none' ? '?ack=none' : ''}`, {
-    body: {partitioning: partitioning(values), messages: [message]},
-    headers: values.level === 'persisted' ? {'Keptlog-Durability': 'persisted'} : {},
+  const request = needsEvent(values, message) ? eventRequest(values, message) : {route: 'messages', body: {partitioning: partitioning(values), messages: [message]}};
+  const reply = await call('POST', `${frame.at}/${request.route}${values.level === 'none' ? '?ack=none' : ''}`, {
+    body: request.body,
+    headers: {...request.headers, ...(values.level === 'persisted' ? {'Keptlog-Durability': 'persisted'} : {})},
   });
   fill(receipt, shown(frame, reply, (performance.now() - began) / 1000));
   receipt.scrollIntoView({block: 'nearest'});
+}
+
+/** Whether it has something that Iggy's form of a message cannot carry. Only that form keeps the types of headers. */
+function needsEvent(values, {payload, user_headers: headers = []}) {
+  const parts = [...headers.flatMap(({key, value}) => [key.value, value.value]), ...(values.kind === 'messages_key' && values.key !== '' ? [values.key] : [])];
+  return values.content_type.trim() !== '' || payload === '' || parts.some((part) => part === '' || bytes.fromBase64(part).length > SHORT_BYTES);
+}
+
+function eventRequest({kind, partition, key, content_type: type}, {id, payload, user_headers: headers = []}) {
+  const event = {id, key: kind === 'messages_key' ? {base64: key} : undefined, content_type: type.trim() || undefined, other_headers: headers.map(eventHeader), base64: payload};
+  return {route: 'events', body: {events: [event]}, headers: {'Content-Type': 'application/vnd.keptlog.events+json', ...(kind === 'partition_id' ? {'Keptlog-Partition': partition} : {})}};
 }
 
 function shown(frame, reply, seconds) {

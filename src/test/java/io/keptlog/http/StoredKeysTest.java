@@ -15,6 +15,23 @@ class StoredKeysTest {
     Client root;
 
     @Test
+    void aPollShowsWhatOnlyAnEventHasOnRequest() {
+        String topic = root.newTopic(1);
+        String longValue = "x".repeat(300);
+        root.send("POST", topic + "/events?key=c4", "a", "Content-Type", "text/csv", "Keptlog-Header-Long", longValue)
+                .expect(201);
+
+        assertThat(root.poll(topic, "kind=first").at("/messages/0").has("event"))
+                .isFalse();
+        Reply polled = root.poll(topic, "kind=first&with_event=true")
+                .has("/messages/0/event/key", "c4")
+                .has("/messages/0/event/content_type", "text/csv")
+                .has("/messages/0/event/headers/long", longValue);
+        assertThat(polled.payloads()).containsExactly("a");
+        assertThat(polled.headers().allValues("Keptlog-Warning")).isEmpty();
+    }
+
+    @Test
     void everyFormOfBodyStoresItsKey() {
         String topic = root.newTopic(1);
         String key = "'partitioning': {'kind': 'messages_key', 'value': '/wA='}";

@@ -77,6 +77,14 @@ final class EventJson {
     /** Writes the reader's message without the closing brace, so that the caller can add members. */
     void open(int partitionId, RecordReader message) throws IOException {
         EventAttributes attributes = message.attributes();
+        describe(partitionId, message, attributes);
+        payload(
+                message.records().asSlice(message.payloadPosition(), message.payloadLength()),
+                attributes.contentType());
+    }
+
+    /** Like {@link #open}, without the payload. */
+    void describe(int partitionId, RecordReader message, EventAttributes attributes) throws IOException {
         out.put("{\"partition_id\":");
         out.number(partitionId);
         out.put(",\"offset\":");
@@ -97,7 +105,6 @@ final class EventJson {
             value(contentType.getBytes(UTF_8));
         }
         headers(Iterables.concat(message.userHeadersAsText(), attributes.headers()));
-        payload(message.records().asSlice(message.payloadPosition(), message.payloadLength()), contentType);
     }
 
     void gap(PartitionGap gap) throws IOException {

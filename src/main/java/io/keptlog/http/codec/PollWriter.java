@@ -29,7 +29,7 @@ import java.lang.foreign.ValueLayout;
  *
  * <pre>
  * {"partition_id", "current_offset", "count", "messages": [{"header": {"checksum", "id", "offset", "timestamp", "origin_timestamp",
- *  "user_headers_length", "payload_length", "reserved"}, "payload", "user_headers", "key"?}], "epoch", "context": {"incarnation",
+ *  "user_headers_length", "payload_length", "reserved"}, "payload", "user_headers", "key"?, "event"?}], "epoch", "context": {"incarnation",
  *  "owner_generation", "metadata_op"}, "gap"?: {"from_offset", "to_offset", "reason"}}
  * </pre>
  *
@@ -103,8 +103,14 @@ public final class PollWriter {
     }
 
     public void writeJson(Polled polled, OutputStream out) throws IOException {
+        writeJson(polled, false, out);
+    }
+
+    /** @param withEvent whether each message gets the member {@code event}: its form as an event, without the payload */
+    public void writeJson(Polled polled, boolean withEvent, OutputStream out) throws IOException {
         Slice slice = polled.slice();
         try (var buffer = new ReplyBuffer(pool, out)) {
+            EventJson events = withEvent ? new EventJson(buffer, pool, true) : null;
             buffer.put(PARTITION_ID);
             buffer.number(polled.partitionId());
             buffer.put(CURRENT_OFFSET);
@@ -116,7 +122,13 @@ public final class PollWriter {
             for (RecordRun run : slice.runs()) {
                 var reader = new RecordReader(run);
                 while (reader.next()) {
-                    writeMessage(reader, first ? FIRST : NEXT, buffer);
+                    openMessage(reader, first ? FIRST : NEXT, buffer);
+                    if (events != null) {
+                        buffer.put(",\"event\":");
+                        events.describe(polled.partitionId(), reader, reader.attributes());
+                        buffer.put('}');
+                    }
+                    buffer.put('}');
                     first = false;
                 }
             }
@@ -185,7 +197,8 @@ public final class PollWriter {
                         buffer.number(slice.epoch());
                     }
                     buffer.put(EVENT_DATA);
-                    writeMessage(reader, FIRST, buffer);
+                    openMessage(reader, FIRST, buffer);
+                    buffer.put('}');
                     buffer.put(EVENT_END);
                 }
             }
@@ -216,11 +229,11 @@ public final class PollWriter {
     }
 
     /**
-     * One element of {@code messages}.
+     * One element of {@code messages}, without its closing brace.
      *
      * @param opening everything before the checksum's value
      */
-    private static void writeMessage(RecordReader reader, byte[] opening, ReplyBuffer buffer) throws IOException {
+    private static void openMessage(RecordReader reader, byte[] opening, ReplyBuffer buffer) throws IOException {
         EventAttributes attributes = reader.attributes();
         MemorySegment shown =
                 reader.headersLength() == 0 && !attributes.headers().isEmpty()
@@ -260,7 +273,6 @@ public final class PollWriter {
             buffer.base64(MemorySegment.ofArray(key), 0, key.length);
             buffer.put('"');
         }
-        buffer.put('}');
     }
 
     private static void writeHeaderList(RecordReader reader, MemorySegment headers, ReplyBuffer buffer)

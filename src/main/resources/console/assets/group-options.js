@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+// A group's options, and the dialog that changes them.
+import {put} from './api.js';
+import {h} from './dom.js';
+import {button, card, dialog, facts, field, form, input, notice, select} from './ui.js';
+
+const OPTIONS = {
+  order: {label: 'Order', hint: 'It cannot be changed after the first claim.', choices: ['key', 'partition', 'none']},
+  start: {label: 'Start', hint: 'first, now or a time. A stored offset wins.'},
+  lease: {label: 'Lease', hint: 'How long a worker has for a claim, from 1s to 1h.'},
+  backoff: {label: 'First back-off', hint: 'The pause before the first retry. It doubles with each one.'},
+  backoff_max: {label: 'Longest back-off'},
+  max_deliveries: {label: 'Deliveries', hint: 'After so many, a message is a dead letter.'},
+  dead_letter_topic: {label: 'Dead letter topic', hint: 'A topic in the same stream.'},
+  on_dead_letter: {label: 'Without that topic', hint: 'Whether a dead letter blocks what must follow it, or is skipped.', choices: ['block', 'skip']},
+  delay: {label: 'Delay', hint: 'A message can be claimed this long after it was stored.'},
+  pause_after: {label: 'Pause after', hint: 'So many dead letters in a row pause the group; 0 means never.'},
+};
+
+/** @param at the group's path */
+export function optionsCard({options}, at, mayEdit, again) {
+  const shown = ([key, {label}]) => [label, [options[key].value || 'none', !options[key].explicit && h('span', {class: 'quiet'}, ' (default)')]];
+  return card('Options', mayEdit && h('div', {class: 'actions'}, button('Edit', () => edit(options, at, again))), facts(Object.entries(OPTIONS).map(shown)));
+}
+
+/** Sends only what was changed, so that the other options keep their defaults and other people's changes. */
+function edit(options, at, again) {
+  const control = ([key, {label, hint, choices}]) =>
+    field(label, choices ? select(key, choices.map((choice) => [choice, choice]), options[key].value) : input(key, {value: options[key].value}), hint);
+  dialog('Edit the options', (close) =>
+    form(
+      [h('p', {class: 'hint'}, 'An empty field returns to its default.'), Object.entries(OPTIONS).map(control)],
+      'Save',
+      async (values) => {
+        const changed = Object.entries(values).filter(([key, text]) => text !== options[key].value);
+        if (changed.length > 0) {
+          await put(at, {options: Object.fromEntries(changed.map(([key, text]) => [key, text.trim() || null]))});
+          notice('The options were changed.');
+        }
+        close();
+        again();
+      },
+      {extra: [button('Cancel', close)], label: 'Edit the options'},
+    ),
+  );
+}

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.system.browser;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.system.browser.Browser.Axe;
+import io.keptlog.system.harness.Await;
+import io.keptlog.system.harness.Client;
+import java.time.Duration;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Consumer groups in the console. Names, keys and reasons look like markup, and must stay text. */
+@Tag("long")
+class ConsoleGroupsIT extends ConsoleFixture {
+    private static final String MARKUP = "<img src=x>";
+
+    @Test
+    void anOperatorFindsABlockedGroupAndGetsItGoing() {
+        String topic = topicWith("jobs", 0);
+        String group = groupWithThreeJobs(topic, MARKUP + " billing", "{'lease': '1m'}");
+        reject(group);
+        client.post(group + "/claims", "").expect(204);
+        logIn();
+        browser.click("nav[aria-label=Main] a", "Groups");
+        awaitRow(MARKUP + " billing jobs/jobs blocked 3");
+        var axe = new Axe(browser);
+        axe.requireNoSeriousFault("groups");
+        browser.screenshot("wide-light-groups");
+        browser.click("main a", MARKUP + " billing");
+        awaitRow("0 0 " + MARKUP + " key " + MARKUP + " reason 1");
+        browser.find("h2", "Keys that hold others back");
+        axe.requireNoSeriousFault("a group");
+        browser.screenshot("wide-light-group");
+        browser.window(320, 800);
+        browser.awaitTrue("return window.innerWidth === 320 && document.documentElement.scrollWidth <= 320");
+        browser.screenshot("narrow-320-group");
+        browser.window(1280, 900);
+
+        browser.button("Retry");
+        browser.awaitGone("button[aria-label^=Retry]");
+        assertThat(reject(group)).isZero();
+        browser.button("Refresh");
+        browser.button("Skip");
+        browser.button("dialog", "Skip");
+        browser.awaitGone("button[aria-label^=Skip]");
+        client.get(group).has("/lag_messages", 2);
+
+        browser.button("Pause");
+        browser.awaitText(".page-head", "paused");
+        client.post(group + "/claims", "").expect(204);
+        browser.button("Resume");
+        browser.find("button", "Pause");
+
+        browser.button("Edit");
+        browser.type("max_deliveries", "many");
+        browser.button("dialog", "Save");
+        browser.awaitText("dialog [role=alert]", "max_deliveries");
+        axe.requireNoSeriousFault("options");
+        browser.screenshot("wide-light-group-options");
+        browser.type("max_deliveries", "3");
+        browser.type("lease", "");
+        browser.button("dialog", "Save");
+        browser.awaitText(".facts", "30s (default)");
+        client.get(group).has("/options/max_deliveries/value", "3").has("/options/backoff/explicit", false);
+
+        browser.button("Reset");
+        browser.click("dialog input[value=time]");
+        browser.type("time", "1h ago");
+        browser.type("confirm", MARKUP + " billing");
+        axe.requireNoSeriousFault("reset");
+        browser.screenshot("wide-light-group-reset");
+        browser.button("dialog", "Reset");
+        browser.awaitGone("dialog");
+        client.get(group).has("/lag_messages", 3);
+        assertThat(browser.all("main img")).isEmpty();
+    }
+
+    @Test
+    void aReaderSeesTheDeadLettersOfOneGroupAndNoActions() {
+        String topic = topicWith("failing", 0);
+        client.createTopic("failing", "dead", 1, "persisted");
+        for (String name : new String[] {"shipping", "mailing"}) {
+            String group = groupWithThreeJobs(topic, name, "{'dead_letter_topic': 'dead'}");
+            reject(group);
+        }
+        Await.until(
+                "both dead letters",
+                Duration.ofSeconds(60),
+                () -> client.get("/streams/failing/topics/dead").number("/messages_count") == 2);
+        browser.system("dark");
+        browser.logIn(client.newUser("{'global': {'read_streams': true}}"), "a word");
+        browser.find("h1", "Streams");
+        browser.page(topic + "/consumers");
+        browser.click("main a", "shipping");
+        browser.awaitText("main", "1 from this group in");
+        awaitRow("0:0 " + MARKUP + " key " + MARKUP + " " + MARKUP + " reason 1");
+        assertThat(browser.all("main button"))
+                .extracting(button -> button.getText())
+                .containsExactly("Refresh");
+        new Axe(browser).requireNoSeriousFault("dead letters");
+        browser.screenshot("wide-dark-dead-letters");
+    }
+
+    /** Whatever the white space between its cells. */
+    private static void awaitRow(String text) {
+        browser.awaitTrue(
+                "return [...document.querySelectorAll('tbody tr')].some((row) => row.innerText.replace(/\\s+/g, ' ').includes('"
+                        + text + "'))");
+    }
+
+    private static String groupWithThreeJobs(String topic, String name, String options) {
+        String jobs = topic + "/events?split=lines&partition_id=0&key=" + Client.encoded(MARKUP + " key");
+        client.send("POST", jobs, MARKUP + "\nsecond\nthird", "Content-Type", "text/plain")
+                .expect(201);
+        return topic + "/consumer-groups/"
+                + client.post(topic + "/consumer-groups", "{'name': '%s', 'options': %s}", name, Client.json(options))
+                        .expect(200)
+                        .number("/id");
+    }
+
+    /** Makes the next message a dead letter, and returns its offset. */
+    private static long reject(String group) {
+        var claim = client.post(group + "/claims?wait=10s", "").expect(200);
+        client.post(
+                        group + "/claims/" + claim.text("/claim_id") + "/release",
+                        "{'outcome': 'reject', 'reason': '%s reason'}",
+                        MARKUP)
+                .expect(200);
+        return claim.number("/events/0/offset");
+    }
+}
