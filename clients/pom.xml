@@ -18,6 +18,7 @@
 
   <modules>
     <module>keptlog-client</module>
+    <module>keptlog-spring-boot-starter</module>
   </modules>
 
   <properties>

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.spring;
+
+import io.keptlog.client.KeptlogClient;
+import io.keptlog.client.Producer;
+import io.micrometer.observation.ObservationRegistry;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnBooleanProperty;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.health.autoconfigure.contributor.ConditionalOnEnabledHealthIndicator;
+import org.springframework.boot.health.contributor.HealthIndicator;
+import org.springframework.boot.ssl.SslBundles;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.core.env.Environment;
+import org.springframework.util.Assert;
+import org.springframework.util.unit.DataSize;
+import tools.jackson.databind.json.JsonMapper;
+
+/** Configures Keptlog from the properties {@code keptlog.client.*}. A {@link KeptlogClient} bean of the application replaces the one made here. */
+@AutoConfiguration
+@EnableConfigurationProperties(KeptlogClientProperties.class)
+public final class KeptlogAutoConfiguration {
+    private final KeptlogClientProperties properties;
+
+    KeptlogAutoConfiguration(KeptlogClientProperties properties) {
+        this.properties = properties;
+    }
+
+    @Bean
+    @ConditionalOnMissingBean
+    KeptlogClient keptlogClient(Environment environment, ObjectProvider<SslBundles> bundles) {
+        return ClientFactory.create(properties, environment, bundles);
+    }
+
+    @Bean
+    PayloadConverter keptlogPayloadConverter(ObjectProvider<JsonMapper> mapper) {
+        return new PayloadConverter(mapper.getIfUnique(JsonMapper::shared));
+    }
+
+    @Bean
+    Observations keptlogObservations(ObjectProvider<ObservationRegistry> registry) {
+        return new Observations(registry.getIfUnique(() -> ObservationRegistry.NOOP));
+    }
+
+    @Bean(destroyMethod = "shutDown")
+    KeptlogTemplate keptlogTemplate(KeptlogClient client, PayloadConverter converter, Observations observations) {
+        KeptlogClientProperties.Producer settings = properties.producer();
+        Producer producer = client.newProducer()
+                .bufferBytes(bytes(settings.bufferSize(), "buffer-size"))
+                .batchBytes(bytes(settings.batchSize(), "batch-size"))
+                .maxBlock(settings.maxBlock())
+                .deliveryTimeout(settings.deliveryTimeout())
+                .build();
+        return new KeptlogTemplate(producer, converter, observations, properties.shutdownTimeout());
+    }
+
+    private static int bytes(DataSize size, String name) {
+        Assert.state(
+                size.toBytes() > 0 && size.toBytes() <= Integer.MAX_VALUE,
+                "keptlog.client.producer." + name + " must be positive and below 2GB.");
+        return (int) size.toBytes();
+    }
+
+    /** Runs after all beans exist, so that a class which uses the template can also declare topics. Listeners start later. */
+    @Bean
+    @ConditionalOnBooleanProperty(name = "keptlog.client.declare-topics", matchIfMissing = true)
+    SmartInitializingSingleton keptlogTopicDeclarer(KeptlogClient client, ObjectProvider<KeptlogTopic> topics) {
+        return () ->
+                new TopicDeclarer(client.admin()).declare(topics.orderedStream().toList());
+    }
+
+    @Bean
+    ListenerRegistry keptlogListenerRegistry(
+            ConfigurableListableBeanFactory beans,
+            KeptlogClient client,
+            PayloadConverter converter,
+            Observations observations) {
+        return new ListenerRegistry(beans, client, converter, observations, properties);
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(HealthIndicator.class)
+    static class HealthConfiguration {
+        @Bean
+        @ConditionalOnEnabledHealthIndicator("keptlog")
+        @ConditionalOnMissingBean(name = "keptlogHealthIndicator")
+        KeptlogHealthIndicator keptlogHealthIndicator(KeptlogClient client, ListenerRegistry listeners) {
+            return new KeptlogHealthIndicator(client.admin(), listeners);
+        }
+    }
+}

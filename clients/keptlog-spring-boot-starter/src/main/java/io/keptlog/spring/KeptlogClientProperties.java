@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.spring;
+
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.DefaultValue;
+import org.springframework.util.unit.DataSize;
+
+/**
+ * The descriptions become the metadata that IDEs show.
+ *
+ * @param url URL of the server, or of several brokers of one cluster.
+ * @param username User to log in as. Defaults to KEPTLOG_ROOT_USERNAME, then to "iggy".
+ * @param password Password of the user. Defaults to KEPTLOG_ROOT_PASSWORD.
+ * @param token Personal access token. Takes precedence over a password.
+ * @param caFile PEM file with the certificates to trust. An SSL bundle takes precedence.
+ * @param requestTimeout Time to wait for one response.
+ * @param retryTimeout Time for which administrative calls, such as declaring topics, retry while the server is away.
+ * @param shutdownTimeout Time that a shutdown waits for running listeners, and then again for the receipts of sent messages.
+ * @param declareTopics Whether to create and check the topics of KeptlogTopic beans at the start.
+ */
+@ConfigurationProperties("keptlog.client")
+record KeptlogClientProperties(
+        @DefaultValue("http://127.0.0.1:3000") List<String> url,
+        @Nullable String username,
+        @Nullable String password,
+        @Nullable String token,
+        @Nullable String caFile,
+        @DefaultValue("30s") Duration requestTimeout,
+        @DefaultValue("60s") Duration retryTimeout,
+        @DefaultValue("20s") Duration shutdownTimeout,
+        @DefaultValue("true") boolean declareTopics,
+        @DefaultValue Ssl ssl,
+        @DefaultValue Producer producer,
+        @DefaultValue Listener listener) {
+
+    /**
+     * TLS.
+     *
+     * @param bundle Name of the SSL bundle with the certificates to trust and to present.
+     */
+    record Ssl(@Nullable String bundle) {}
+
+    /**
+     * The producer of the template.
+     *
+     * @param bufferSize Memory for messages without a receipt.
+     * @param batchSize Size of the longest request. A larger message goes alone.
+     * @param maxBlock Time for which a send may block, for example while the buffer is full.
+     * @param deliveryTimeout Time for which a message is retried.
+     */
+    record Producer(
+            @DefaultValue("32MB") DataSize bufferSize,
+            @DefaultValue("1MB") DataSize batchSize,
+            @DefaultValue("60s") Duration maxBlock,
+            @DefaultValue("2m") Duration deliveryTimeout) {}
+
+    /**
+     * All listeners.
+     *
+     * @param autoStartup Whether listeners start with the application.
+     * @param concurrency Number of threads of a listener that does not set its own.
+     * @param maxMessages Number of events that a thread claims at once. More are faster, and more come again after a crash.
+     * @param handlerTimeout Time that a listener may take for one event before it is interrupted.
+     */
+    record Listener(
+            @DefaultValue("true") boolean autoStartup,
+            @DefaultValue("1") int concurrency,
+            @DefaultValue("1") int maxMessages,
+            @DefaultValue("1h") Duration handlerTimeout) {}
+
+    /** Without the secrets. */
+    @Override
+    public String toString() {
+        return "KeptlogClientProperties[username=" + username + "]";
+    }
+}

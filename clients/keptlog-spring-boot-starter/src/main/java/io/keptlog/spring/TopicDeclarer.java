@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.spring;
+
+import io.keptlog.client.Admin;
+import io.keptlog.client.KeptlogException;
+import io.keptlog.client.TopicInfo;
+import java.net.HttpURLConnection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+
+/** Creates what {@link KeptlogTopic} beans declare, and checks what exists. Several instances of an application may do so at the same time. */
+final class TopicDeclarer {
+    private static final Log LOG = LogFactory.getLog(TopicDeclarer.class);
+    private static final String COPIES = "replication_factor";
+    /** A restart must not move a group's start, or undo what an operator has decided. */
+    private static final Set<String> ONLY_FOR_NEW_GROUPS = Set.of("start", "paused");
+
+    private final Admin admin;
+
+    TopicDeclarer(Admin admin) {
+        this.admin = admin;
+    }
+
+    /** Groups come last, because they may name another topic for their dead letters. */
+    void declare(List<KeptlogTopic> topics) {
+        topics.forEach(topic -> explaining("topic " + topic, () -> declareTopic(topic)));
+        for (KeptlogTopic topic : topics) {
+            topic.groups.forEach((group, options) ->
+                    explaining("group " + topic + "/" + group, () -> declareGroup(topic, group, options)));
+        }
+    }
+
+    private static void explaining(String what, Runnable declaration) {
+        try {
+            declaration.run();
+        } catch (KeptlogException e) {
+            throw new IllegalStateException("The " + what + " could not be declared. " + e.getMessage(), e);
+        }
+    }
+
+    private void declareTopic(KeptlogTopic declared) {
+        TopicInfo actual = admin.topic(declared.stream, declared.name).orElseGet(() -> {
+            admin.createStream(declared.stream);
+            return admin.createTopic(declared.stream, declared.name, declared.partitions, declared.options);
+        });
+        declared.options.forEach((option, wanted) -> {
+            String found = actual.options().getOrDefault(option, "");
+            if (isLessDurable(option, found, wanted)) {
+                throw new IllegalStateException(
+                        "The topic " + declared + " is less durable than declared: its " + option + " is " + found
+                                + ", not " + wanted + ". Use another topic, or declare that " + found + " is enough.");
+            }
+        });
+        if (actual.partitions() < declared.partitions) {
+            LOG.warn(
+                    "A topic has fewer partitions than declared. Adding some moves keys, so that is left to you: topic="
+                            + declared + " partitions=" + actual.partitions() + " declared=" + declared.partitions);
+        }
+    }
+
+    private static boolean isLessDurable(String option, String found, String wanted) {
+        if (option.equals(COPIES)) {
+            return Integer.parseInt(found) < Integer.parseInt(wanted);
+        }
+        return KeptlogTopic.DURABILITY_OPTIONS.contains(option) && wanted.equals("persisted") && !found.equals(wanted);
+    }
+
+    private void declareGroup(KeptlogTopic topic, String group, Map<String, String> options) {
+        Map<String, String> actual =
+                admin.createGroup(topic.stream, topic.name, group, options).options();
+        Map<String, String> changes = new HashMap<>(options);
+        changes.keySet().removeAll(ONLY_FOR_NEW_GROUPS);
+        changes.entrySet().removeIf(option -> option.getValue().equals(actual.get(option.getKey())));
+        if (changes.isEmpty()) {
+            return;
+        }
+        try {
+            admin.updateGroup(topic.stream, topic.name, group, changes);
+        } catch (KeptlogException e) {
+            // The values may only be spelled differently, such as 60s and 1m, which is no reason to demand
+            // manage_topic.
+            if (e.status() != HttpURLConnection.HTTP_FORBIDDEN) {
+                throw e;
+            }
+            LOG.warn("This user may not change a group's options: group=" + topic + "/" + group + " declared=" + changes
+                    + " actual=" + actual);
+        }
+    }
+}
