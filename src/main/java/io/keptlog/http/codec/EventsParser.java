@@ -192,10 +192,12 @@ final class EventsParser {
     }
 
     private EventAttributes attributes() {
-        Set<String> own = headers.stream().map(EventsParser::foldedName).collect(Collectors.toSet());
-        shared.headers().stream()
-                .filter(header -> !own.contains(foldedName(header)))
-                .forEach(headers::add);
+        if (!shared.headers().isEmpty()) {
+            Set<String> own = headers.stream().map(EventsParser::foldedName).collect(Collectors.toSet());
+            shared.headers().stream()
+                    .filter(header -> !own.contains(foldedName(header)))
+                    .forEach(headers::add);
+        }
         String type = contentType == null && seen.contains("data") ? ContentTypes.JSON : contentType;
         return here(() -> new EventAttributes(shared.key() == null ? key : shared.key(), type, headers));
     }
@@ -243,10 +245,12 @@ final class EventsParser {
     }
 
     private byte[] base64() {
-        byte[] text = string();
-        byte[] bytes = Base64Text.decode(text, 0, text.length);
+        json.requireKind('"', "a string");
+        json.readString();
+        byte[] bytes = Base64Text.decode(json.text(), json.textBase(), json.textEnd());
         if (bytes == null) {
-            throw place.refuse(ErrorCode.INVALID_FORMAT, Base64Text.problem(text, 0, text.length));
+            throw place.refuse(
+                    ErrorCode.INVALID_FORMAT, Base64Text.problem(json.text(), json.textBase(), json.textEnd()));
         }
         return bytes;
     }

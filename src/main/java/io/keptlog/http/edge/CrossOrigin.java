@@ -43,6 +43,7 @@ final class CrossOrigin {
             "Keptlog-Content-Type-Base64",
             "Keptlog-Count",
             "Keptlog-Cursor",
+            "Keptlog-Partitions-Count",
             "Keptlog-Delivery-Count",
             "Keptlog-First-Offset",
             "Keptlog-Gap",

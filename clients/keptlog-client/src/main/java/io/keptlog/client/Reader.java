@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
-import io.keptlog.client.internal.Backoff;
 import io.keptlog.client.internal.Request;
 import java.io.IOException;
 import java.lang.System.Logger.Level;
@@ -19,6 +18,8 @@ import tools.jackson.databind.JsonNode;
 public final class Reader {
     /** Below the server's limit, and below the time for which proxies let a connection idle. */
     private static final long WAIT_MAX_MILLIS = 20_000;
+
+    private static final long EMPTY_PAUSE_MILLIS = 100;
 
     private final Connection connection;
     private final String topicPath;
@@ -44,19 +45,17 @@ public final class Reader {
     public Page poll(Duration timeout) {
         long endNanos =
                 System.nanoTime() + Require.notNegative(timeout, "timeout").toNanos();
-        var backoff = new Backoff();
         while (true) {
-            boolean waits = hasCursor && first == null;
+            boolean waits = hasCursor;
             Page page = first != null ? first : read(endNanos);
             first = null;
             long leftMillis = TimeUnit.NANOSECONDS.toMillis(endNanos - System.nanoTime());
-            if (!page.events().isEmpty() || !page.gaps().isEmpty() || leftMillis <= 0) {
+            if (!page.isEmpty() || leftMillis <= 0) {
                 return page;
             }
             if (waits) {
                 // A server that shuts down answers at once.
-                sleep(Math.min(leftMillis, backoff.nextMillis(null)));
-                backoff.reset();
+                sleep(Math.min(leftMillis, EMPTY_PAUSE_MILLIS));
             }
         }
     }
@@ -100,6 +99,10 @@ public final class Reader {
             events = Event.allOf(reply);
             gaps = Gap.allOf(reply);
             cursor = reply.path("cursor").asString();
+        }
+
+        private boolean isEmpty() {
+            return events.isEmpty() && gaps.isEmpty();
         }
 
         public List<Event> events() {
@@ -174,7 +177,8 @@ public final class Reader {
         public Reader build() {
             var reader = new Reader(this);
             if (position.equals(NOW)) {
-                reader.first = reader.read(System.nanoTime());
+                Page first = reader.read(System.nanoTime());
+                reader.first = first.isEmpty() ? null : first;
             }
             return reader;
         }

@@ -178,6 +178,8 @@ public final class Transport implements AutoCloseable {
             } else if (bases.stream().allMatch(base -> base.startsWith("http:"))) {
                 // Without this placeholder, the client loads all ciphers and certificates of the Java runtime.
                 builder.sslContext(new SSLContext(null, null, "none") {}).sslParameters(new SSLParameters());
+                // Without encryption, a response is less work than handing it to another thread.
+                builder.executor(Runnable::run);
             }
             http = builder.build();
         }

@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+class ClientWorkerTest extends ClientFixture {
+    private static final String GROUP = "billing";
+
+    /** Each delivery as text/count. */
+    private final List<String> seen = new CopyOnWriteArrayList<>();
+
+    private final CountDownLatch release = new CountDownLatch(1);
+
+    private Worker.Builder worker() {
+        return client.newWorker(stream, TOPIC, GROUP);
+    }
+
+    private void see(Event event) {
+        seen.add(event.text() + "/" + event.deliveryCount());
+    }
+
+    private void seeAndWait(Event event) throws InterruptedException {
+        see(event);
+        release.await();
+    }
+
+    private GroupInfo group() {
+        return direct.admin().group(stream, TOPIC, GROUP).orElseThrow();
+    }
+
+    private void awaitFinished() {
+        until(() -> !seen.isEmpty() && group().lag() == 0);
+    }
+
+    @Test
+    void createsItsGroupAndHandlesEachKeyInOrder() {
+        store(IntStream.range(10, 50)
+                .mapToObj(i -> Message.text(i % 4 + ":" + i).withKey("k" + i % 4))
+                .toList());
+        worker().concurrency(4).maxMessages(3).start(this::see);
+        awaitFinished();
+        assertThat(seen).hasSize(40).allMatch(one -> one.endsWith("/1"));
+        List.of("0", "1", "2", "3").forEach(key -> assertThat(
+                        seen.stream().filter(one -> one.startsWith(key)).toList())
+                .isSorted());
+    }
+
+    @Test
+    void aFailureCountsOnlyForItsEventAndARejectedOneIsADeadLetter() {
+        Admin admin = client.admin();
+        admin.createTopic(stream, "dead", 1, Map.of());
+        admin.createGroup(stream, TOPIC, GROUP, Map.of("backoff", "1h", "backoff_max", "1h"));
+        admin.updateGroup(stream, TOPIC, GROUP, Map.of("dead_letter_topic", "dead"));
+        store(Stream.of("a", "flaky", "bad", "b")
+                .map(text -> Message.text(text).withKey("k"))
+                .toList());
+        worker().maxMessages(10).start(event -> {
+            see(event);
+            if (event.text().equals("flaky") && event.deliveryCount() == 1) {
+                throw new RetryException("later", Duration.ofMillis(1));
+            } else if (event.text().equals("bad")) {
+                throw new RejectException("ü".repeat(200));
+            }
+        });
+        awaitFinished();
+        assertThat(seen).containsExactly("a/1", "flaky/1", "flaky/2", "bad/1", "b/1");
+        assertThat(texts(direct.newReader(stream, "dead").build().poll(PATIENCE).events()))
+                .containsExactly("bad");
+        assertThat(group().deadLetters()).isOne();
+        assertThat(group().options()).containsKey("dead_letter_topic");
+    }
+
+    @Test
+    void outlastsAnOutageAndRepeatsALostAcknowledgement() throws IOException {
+        store("a");
+        proxy.goAway();
+        proxy.next("/ack", FaultyProxy.refuse(503, "server_busy", 0), proxy.loseReply());
+        var listener = new WorkerListener() {
+            @Override
+            public void onOutage(KeptlogException why) {
+                seen.add(why.code());
+            }
+
+            @Override
+            public void onUnconfirmed(List<Event> events, KeptlogException why) {
+                seen.add(why.code());
+            }
+        };
+        Worker worker = worker().listener(listener).start(this::see);
+        until(() -> seen.size() == 1);
+        proxy.comeBack();
+        until(() -> proxy.count("/ack") == 3);
+        worker.close();
+        assertThat(seen).containsExactly("no_reply", "a/1");
+        assertThat(group().lag()).isZero();
+    }
+
+    @Test
+    void extendsItsLeaseAndInterruptsTheHandlerWhenTheClaimIsLost() {
+        store("a");
+        proxy.next(
+                "/extend",
+                FaultyProxy.refuse(503, "server_busy", 0),
+                proxy::pass,
+                FaultyProxy.refuse(409, "claim_expired", 0));
+        worker().lease(Duration.ofSeconds(2)).start(event -> {
+            see(event);
+            if (event.deliveryCount() == 1) {
+                release.await();
+            }
+        });
+        awaitFinished();
+        assertThat(seen).containsExactly("a/1", "a/2");
+    }
+
+    @Test
+    void aHandlerThatTakesTooLongIsInterrupted() {
+        store("a");
+        worker().handlerTimeout(Duration.ofMillis(50)).start(this::seeAndWait);
+        until(() -> seen.contains("a/2"));
+    }
+
+    @Test
+    void aShutdownFinishesTheRunningEventAndReturnsTheOthersUncounted() {
+        store("a", "b");
+        Worker first = worker().maxMessages(2).lease(Duration.ofHours(1)).start(this::seeAndWait);
+        until(() -> seen.size() == 1);
+        first.stop();
+        release.countDown();
+        first.termination().join();
+        assertThat(seen).containsExactly("a/1");
+        worker().start(this::see);
+        awaitFinished();
+        assertThat(seen).containsExactly("a/1", "b/1");
+    }
+
+    @Test
+    void aShutdownThatCannotWaitReturnsTheRunningEventUncounted() {
+        store("a");
+        Worker first = worker().shutdownTimeout(Duration.ZERO).start(this::seeAndWait);
+        until(() -> seen.size() == 1);
+        first.close();
+        worker().start(this::see);
+        awaitFinished();
+        assertThat(seen).containsExactly("a/1", "a/1");
+    }
+
+    @Test
+    void stopsInsteadOfStartingOverWhenItsGroupIsDeleted() {
+        store("a");
+        Worker worker = worker().start(this::see);
+        awaitFinished();
+        direct.admin().deleteGroup(stream, TOPIC, GROUP);
+        assertThatThrownBy(worker.termination()::join).cause().hasFieldOrPropertyWithValue("status", 404);
+        assertThat(direct.admin().groups(stream, TOPIC)).isEmpty();
+    }
+}
