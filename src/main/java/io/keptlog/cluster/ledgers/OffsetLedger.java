@@ -351,6 +351,9 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
             if (!position(group).equals(after)) {
                 return OptionalLong.empty();
             }
+            if (after.number() == 0 && !offsets.containsKey(group)) {
+                limit.requireRoomForAnother(offsets.size());
+            }
             for (ClaimRecord record : records) {
                 unconfirmed.put(group, append(OffsetEntry.claims(group, record)));
                 OffsetEntry.applyClaims(group, record, offsets, claims);

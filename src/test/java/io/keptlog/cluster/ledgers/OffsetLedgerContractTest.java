@@ -16,6 +16,8 @@ import io.keptlog.domain.Fault;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.storage.ClaimLog;
+import io.keptlog.storage.ClaimRecord;
 import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.OffsetStoreContract;
@@ -158,6 +160,28 @@ class OffsetLedgerContractTest extends OffsetStoreContract {
                         .isEqualTo(ErrorCode.TRANSIENT_NOT_ACCEPTED));
             }
             assertThat(ledger.get(consumer, soon())).hasValue(7);
+        }
+    }
+
+    @Test
+    void theFirstClaimOfAGroupCountsTowardsTheLimitOfConsumers() {
+        try (var ledger = new OffsetLedger(
+                broker.client,
+                broker.metadata,
+                "full",
+                QuorumPolicy.DEFAULT,
+                broker.monitor,
+                new ConsumerLimit(1),
+                new AtomicLong(),
+                ledgerId -> fail("lost"))) {
+            ledger.store(new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, 0), 3, soon());
+            List<ClaimRecord> first = List.of(new ClaimRecord(1, 1, 4, 5, new byte[0]));
+            ClaimLog known = ledger.claims(0);
+            assertThat(known.append(known.position(), first, soon())).isPresent();
+            ClaimLog further = ledger.claims(1);
+            assertThatThrownBy(() -> further.append(further.position(), first, soon()))
+                    .isInstanceOfSatisfying(KeptlogException.class, e -> assertThat(e.code())
+                            .isEqualTo(ErrorCode.TOO_MANY_CONSUMER_OFFSETS));
         }
     }
 
