@@ -65,6 +65,11 @@ public final class ClaimKeeper implements AutoCloseable {
                 }
             } catch (PartitionClaims.Retired e) {
                 groups.remove(key, claims);
+            } catch (KeptlogException e) {
+                if (claims != null && claims.isRetired()) {
+                    groups.remove(key, claims);
+                }
+                throw e;
             }
             if (deadline.passed()) {
                 throw KeptlogException.retryable(

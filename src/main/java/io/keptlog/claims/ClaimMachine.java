@@ -24,6 +24,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
 import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -78,6 +79,11 @@ final class ClaimMachine {
 
     ClaimState state() {
         return state;
+    }
+
+    /** Until then nothing is claimed. A new machine would begin this wait again. */
+    long heldUntilMillis() {
+        return heldUntilMillis;
     }
 
     /** Whether the window was built for these options. If not, a new machine must take over. */
@@ -183,6 +189,18 @@ final class ClaimMachine {
             report(gap);
         }
         return lost;
+    }
+
+    /** The messages before the end of the gap that wait for a claim, as gaps of their own. Those that a worker has are left to it. */
+    List<Gap> waitingBefore(Gap gap) {
+        OffsetRuns gone = OffsetRuns.of(window.all()
+                .takeWhile(m -> m.offset < gap.toOffset())
+                .filter(m -> m.phase == Phase.WAITING)
+                .mapToLong(m -> m.offset)
+                .toArray());
+        return IntStream.range(0, gone.runs())
+                .mapToObj(run -> new Gap(gone.from(run), gone.to(run), gap.reason()))
+                .toList();
     }
 
     void report(Gap gap) {
@@ -310,11 +328,18 @@ final class ClaimMachine {
         return offsets.length;
     }
 
-    private static OffsetRuns unreleased(Claim claim) {
+    /** A worker that releases its failures and then acknowledges the rest must not finish those when no rest is left. */
+    private OffsetRuns unreleased(Claim claim) {
         OffsetRuns rest = claim.released().isEmpty()
                 ? claim.offsets()
                 : claim.offsets().filter(o -> !claim.released().contains(o));
-        return rest.isEmpty() ? claim.offsets() : rest;
+        if (!rest.isEmpty()) {
+            return rest;
+        }
+        if (!Arrays.stream(claim.offsets().toArray()).allMatch(state::isFinished)) {
+            throw expired("All messages of this claim were released. Nothing was acknowledged.");
+        }
+        return claim.offsets();
     }
 
     /** @return the claim with its new lease */

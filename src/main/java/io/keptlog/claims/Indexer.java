@@ -10,6 +10,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.PartitionLog;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,7 +35,7 @@ final class Indexer {
     /** The messages for one claim. Reads on until it is full, or the log, the window or half of the time is at its end. */
     Window.Pick pick(ClaimMachine machine, int maxMessages, long maxBytes, int windowMax, Deadline deadline) {
         Deadline half = Deadline.inNanos(deadline.remainingNanos() / 2);
-        Window.Pick pick = machine.pick(maxMessages, maxBytes);
+        Window.Pick pick = pickKept(machine, maxMessages, maxBytes);
         for (int steps = 0; !pick.full() && (pick.messages().isEmpty() || steps < STEPS_TO_FILL_MAX); steps++) {
             if (steps > 0 && half.passed()) {
                 if (pick.messages().isEmpty()) {
@@ -53,9 +54,40 @@ final class Indexer {
                 // The claim that needs the unreadable messages gets the error.
                 break;
             }
+            pick = pickKept(machine, maxMessages, maxBytes);
+        }
+        return pick;
+    }
+
+    /** Passes the messages that were deleted after they had entered the window. */
+    private Window.Pick pickKept(ClaimMachine machine, int maxMessages, long maxBytes) {
+        Window.Pick pick = machine.pick(maxMessages, maxBytes);
+        while (!pick.messages().isEmpty()
+                && pick.messages().getFirst().offset < log.status().firstOffset()) {
+            List<Slice.Gap> gone;
+            try (Slice slice = log.read(pick.messages().getFirst().offset, 1, 1, Visibility.TOPIC)) {
+                Slice.Gap gap = slice.gap();
+                gone = gap == null ? List.of() : machine.waitingBefore(gap);
+            }
+            if (gone.isEmpty()) {
+                break;
+            }
+            gone.forEach(gap -> missing(machine, gap));
             pick = machine.pick(maxMessages, maxBytes);
         }
         return pick;
+    }
+
+    private void missing(ClaimMachine machine, Slice.Gap gap) {
+        long lost = machine.missing(gap);
+        if (lost > 0) {
+            LOG.warn(
+                    "Messages were gone before their group had finished them: partition={} group={} messages={} gap={}",
+                    log.spec().ref(),
+                    groupId,
+                    lost,
+                    gap);
+        }
     }
 
     /** Reads the keys of the delivered messages before this offset, which are not known after a start. */
@@ -82,14 +114,8 @@ final class Indexer {
         long from = machine.nextToIndex();
         try (Slice slice = log.read(from, Math.min(room, STEP_MESSAGES), STEP_BYTES, Visibility.TOPIC)) {
             Slice.Gap gap = slice.gap();
-            long lost = gap == null ? 0 : machine.missing(gap);
-            if (lost > 0) {
-                LOG.warn(
-                        "Messages were gone before their group had finished them: partition={} group={} messages={} gap={}",
-                        log.spec().ref(),
-                        groupId,
-                        lost,
-                        gap);
+            if (gap != null) {
+                missing(machine, gap);
             }
             for (Slice.RecordRun run : slice.runs()) {
                 long appendMillis = TimeUnit.MICROSECONDS.toMillis(run.appendTimeMicros());

@@ -65,6 +65,7 @@ final class PartitionClaims {
     private volatile @Nullable StoredMachine loaded;
     private volatile boolean retired;
     private volatile long nextExpiryMillis = Long.MAX_VALUE;
+    private volatile long heldUntilMillis;
     private volatile boolean hasDeadLetters;
     private volatile boolean mustPause;
     private long chargedBytes;
@@ -140,15 +141,15 @@ final class PartitionClaims {
         Object reply =
                 switch (call) {
                     case ClaimCall.Claim c -> claim(c, deadline);
-                    case ClaimCall.Acknowledge c -> settle(deadline, machine -> {
+                    case ClaimCall.Acknowledge c -> settle(false, deadline, machine -> {
                         indexer.catchUp(machine, machine.indexNeededFor(c.token()), deadline);
                         return machine.acknowledge(c);
                     });
-                    case ClaimCall.Release c -> settle(deadline, machine -> {
+                    case ClaimCall.Release c -> settle(true, deadline, machine -> {
                         indexer.catchUp(machine, machine.indexNeededFor(c.token()), deadline);
                         return machine.release(c);
                     });
-                    case ClaimCall.Unblock c -> settle(deadline, machine -> {
+                    case ClaimCall.Unblock c -> settle(false, deadline, machine -> {
                         indexer.catchUp(machine, machine.state().end(), deadline);
                         machine.unblock(c);
                         return 1;
@@ -191,11 +192,12 @@ final class PartitionClaims {
         return await(Durability.REPLICATED, written.end(), deadline);
     }
 
-    private Settled settle(Deadline deadline, Function<ClaimMachine, Integer> action) {
+    /** @param makesDeadLetters whether the call can; no other waits for the dead letter topic */
+    private Settled settle(boolean makesDeadLetters, Deadline deadline, Function<ClaimMachine, Integer> action) {
         Stepped<Integer> step = step(false, deadline, action);
         wakeWaiters();
         Evidence evidence = await(step.group.topic.options().consumerOffsetDurability(), step.written.end(), deadline);
-        if (needsFollowUp(step.group)) {
+        if (makesDeadLetters && needsFollowUp(step.group)) {
             // So that a rejected message is in its topic when the worker hears of it, unless that fails.
             followUp(deadline);
         }
@@ -324,6 +326,8 @@ final class PartitionClaims {
             return stored;
         }
         if (chargedBytes == 0 && !memory.hasRoomForAGroup(topicKey)) {
+            // The budget does not count this object, so it must not stay either.
+            retired = true;
             throw KeptlogException.retryable(
                     ErrorCode.SERVER_BUSY,
                     "The server's memory for claims is used up; delete groups that are not needed, or give it a larger heap.",
@@ -364,6 +368,7 @@ final class PartitionClaims {
         chargedBytes = bytes;
         nextExpiryMillis =
                 stored == null ? Long.MAX_VALUE : stored.machine.state().claims.nextExpiryMillis();
+        heldUntilMillis = stored == null ? 0 : stored.machine.heldUntilMillis();
         hasDeadLetters = stored != null && !stored.machine.state().dead.isEmpty();
         mustPause = stored != null && stored.machine.mustPause();
     }
@@ -372,11 +377,14 @@ final class PartitionClaims {
 
     boolean needsTick() {
         Group group = group(environment.catalog().state());
-        return group == null || isOver() || nextExpiryMillis <= nowMillis() || needsFollowUp(group);
+        return group == null || isOver(group) || nextExpiryMillis <= nowMillis() || needsFollowUp(group);
     }
 
-    private boolean isOver() {
-        return nowMillis() - usedAtMillis > IDLE_MILLIS && nextExpiryMillis == Long.MAX_VALUE;
+    private boolean isOver(Group group) {
+        return nowMillis() - usedAtMillis > IDLE_MILLIS
+                && nextExpiryMillis == Long.MAX_VALUE
+                && nowMillis() >= heldUntilMillis
+                && !owesFollowUp(group);
     }
 
     /** Ends leases, moves dead letters, and retires when there is no more to do here. */
@@ -388,13 +396,17 @@ final class PartitionClaims {
         } else if (nextExpiryMillis <= nowMillis() || needsFollowUp(group)) {
             step(false, deadline, machine -> true);
             followUp(deadline);
-        } else if (isOver()) {
+        } else if (isOver(group)) {
             retire(true, deadline);
         }
     }
 
     private boolean needsFollowUp(Group group) {
-        return (mustPause || (hasDeadLetters && !group.options().blocks())) && nowMillis() >= followUpNotBeforeMillis;
+        return owesFollowUp(group) && nowMillis() >= followUpNotBeforeMillis;
+    }
+
+    private boolean owesFollowUp(Group group) {
+        return mustPause || (hasDeadLetters && !group.options().blocks());
     }
 
     /** A failure is shown in the group's progress, and the next attempt comes later. */
@@ -482,9 +494,8 @@ final class PartitionClaims {
                 if (group != null) {
                     stored.machine.advance(now, group.options());
                     stored.machine.unguard();
-                    if (stored.store(false, now, deadline)
-                            && stored.machine.state().claims.isEmpty()) {
-                        stored.snapshot(now, deadline);
+                    if (stored.store(false, now, deadline)) {
+                        stored.shrink(now, deadline);
                     }
                 }
             }

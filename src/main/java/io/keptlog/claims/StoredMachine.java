@@ -35,6 +35,8 @@ final class StoredMachine {
     private long bytesSinceSnapshot;
     private long writtenEnd;
     private long guardEnd;
+    /** Whether the records are one snapshot without claims, which another could not improve on. */
+    private boolean shrunk;
 
     /** @param bootId as for {@link ClaimMachine} */
     StoredMachine(
@@ -55,6 +57,8 @@ final class StoredMachine {
             ClaimRecord last = found.getLast();
             keepFrom = last.keepFrom();
             bytesSinceSnapshot = bytes(found);
+            shrunk = state.claims.isEmpty()
+                    && (found.size() == 1 || found.get(found.size() - 2).keepFrom() != keepFrom);
             long endBefore = found.get(Math.max(0, found.size() - 2)).end();
             if (last.end() < endBefore) {
                 machine.report(new Gap(last.end(), endBefore, Gap.Reason.RECOVERY));
@@ -121,6 +125,13 @@ final class StoredMachine {
         }
     }
 
+    /** For an idle group. Writes nothing if it has written nothing since it was last shrunk. */
+    void shrink(Now now, Deadline deadline) {
+        if (!shrunk && machine.state().claims.isEmpty()) {
+            snapshot(now, deadline);
+        }
+    }
+
     private List<ClaimRecord> number(List<byte[]> bodies, long lastKeepsFrom) {
         ClaimState state = machine.state();
         var batch = new ArrayList<ClaimRecord>(bodies.size());
@@ -143,6 +154,7 @@ final class StoredMachine {
             position = new Position(last.number(), last.offset());
             keepFrom = last.keepFrom();
             writtenEnd = end.getAsLong();
+            shrunk = false;
         }
         return end.isPresent();
     }

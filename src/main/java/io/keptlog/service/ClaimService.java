@@ -103,6 +103,10 @@ public final class ClaimService {
         if (request.waitFor.isZero() || !waiters.hasIdleWorkers(group.id())) {
             search.tryAll(group.topic.partitions().size(), only);
         }
+        // A wait takes a thread in each partition, and only the memory budget of the groups limits these.
+        if (search.found == null && search.noMemory != null) {
+            throw search.noMemory;
+        }
         if (search.found == null && !request.waitFor.isZero()) {
             waiters.await(group.id(), only, request.userId, Deadline.in(request.waitFor), around, search::tryPartition);
         }
@@ -120,6 +124,7 @@ public final class ClaimService {
         private final ClaimId.Group groupId;
         private @Nullable Claimed found;
         private @Nullable KeptlogException failure;
+        private @Nullable KeptlogException noMemory;
         private Deadline failureCounts = Deadline.inMillis(0);
 
         Search(ClaimRequest request, ClaimId.Group groupId) {
@@ -174,6 +179,9 @@ public final class ClaimService {
                 found = new Claimed(claimId, partitionId, grant, new ChosenMessages(log, grant.offsets()));
                 return ClaimWaiters.Attempt.CLAIMED;
             } catch (KeptlogException e) {
+                if (e.code() == ErrorCode.SERVER_BUSY) {
+                    noMemory = e;
+                }
                 // A purge has replaced the partition since it was looked up.
                 if (e.code() != ErrorCode.PARTITION_NOT_FOUND) {
                     failure = e;

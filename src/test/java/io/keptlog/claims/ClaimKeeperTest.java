@@ -456,6 +456,117 @@ class ClaimKeeperTest {
     }
 
     @Test
+    void lookingAtAnIdleGroupNeitherKeepsItsWindowNorWritesAnything() {
+        given();
+        produce(3, "a");
+        node.release(node.claim(1), REJECT);
+        assertThat(node.claim(1).isEmpty()).isTrue();
+        assertThat(node.progress().blockingKeys()).isNotEmpty();
+        onlyLookedAtFor(7);
+        assertThat(node.progress().blockingKeys()).isEmpty();
+        var position = node.offsets.claims(node.spec, 0).position();
+        onlyLookedAtFor(20);
+        assertThat(node.offsets.claims(node.spec, 0).position()).isEqualTo(position);
+    }
+
+    private void onlyLookedAtFor(int minutes) {
+        for (int minute = 0; minute < minutes; minute++) {
+            node.progress();
+            node.passes(60_000);
+            node.tick();
+        }
+    }
+
+    @Test
+    void aGroupThatWasOnlyLookedAtEndsItsLeasesAndMovesItsDeadLetters() {
+        given("maxDeliveries", 1, "deadLetterTopic", DEAD_LETTERS);
+        produce(1, null);
+        node.call(new ClaimCall.Claim(USER, 1, 1, 600_000));
+        node.kill();
+        onlyLookedAtFor(11);
+        assertThat(node.deadLetters).hasSize(1);
+    }
+
+    @Test
+    void anIdleGroupGoesOnTryingToMoveItsDeadLetters() {
+        given("deadLetterTopic", DEAD_LETTERS);
+        node.deadLetterTopicFails = true;
+        produce(1, null);
+        node.release(node.claim(1), REJECT);
+        node.passes(2 * ClaimTable.ENDED_KEPT_MILLIS);
+        node.tick();
+        node.tick();
+        node.deadLetterTopicFails = false;
+        node.passes(5_000);
+        node.tick();
+        assertThat(node.deadLetters).hasSize(1);
+    }
+
+    @Test
+    void anAcknowledgementDoesNotWaitForTheDeadLettersOfOthers() {
+        given("deadLetterTopic", DEAD_LETTERS);
+        node.deadLetterTopicFails = true;
+        produce(2, null);
+        node.release(node.claim(1), REJECT);
+        node.deadLetterTopicFails = false;
+        node.passes(5_000);
+        node.ack(node.claim(1));
+        assertThat(node.deadLetters).isEmpty();
+        node.tick();
+        assertThat(node.deadLetters).hasSize(1);
+    }
+
+    @Test
+    void theWaitAfterACrashOfTheMachineAlsoEndsForAWorkerThatComesRarely() {
+        given();
+        produce(2, null);
+        node.call(new ClaimCall.Claim(USER, 1, 1, 3_600_000));
+        node.cutPower(2);
+        // Leaves no open claim, whether or not the power cut has spared its record.
+        node.progress();
+        node.passes(3_600_001);
+        node.progress();
+        node.kill();
+        assertThat(node.claim(1).isEmpty()).isTrue();
+        for (int visit = 0; visit < 7; visit++) {
+            node.passes(600_000);
+            node.tick();
+            node.progress();
+        }
+        assertThat(node.claim(1).isEmpty()).isFalse();
+    }
+
+    @Test
+    void acknowledgingTheRestOfAClaimThatHasNoneFinishesNoReleasedMessage() {
+        given();
+        node.produce("a", "a");
+        Grant claim = node.claim(2);
+        node.release(claim, RETRY, 0L);
+        refused(ErrorCode.CLAIM_EXPIRED, () -> node.ack(claim));
+        node.passes(2_000);
+        Grant again = node.claim(2);
+        assertThat(again.offsets()).containsExactly(0, 1);
+        node.ack(again);
+        assertThat(node.ack(claim).storedOffset()).isEqualTo(1);
+    }
+
+    @Test
+    void messagesThatAreDeletedAfterTheGroupHasSeenThemAreNotHandedOut() {
+        given();
+        produce(3, "a");
+        Grant running = node.claim(1);
+        node.log.roll();
+        produce(1, "a");
+        node.log.deleteSegments(3, Gap.Reason.DELETION);
+        assertThat(node.claim(9).isEmpty()).isTrue();
+        node.ack(running);
+        Grant claim = node.claim(9);
+        assertThat(claim.offsets()).containsExactly(3);
+        assertThat(claim.gaps()).containsExactly(new Gap(1, 3, Gap.Reason.DELETION));
+        assertThat(node.progress().lost()).isEqualTo(2);
+    }
+
+    @Test
     void aWaitForWorkEndsWithAnAcknowledgementThatFreesAKey() throws Exception {
         given();
         produce(2, "a");

@@ -22,12 +22,14 @@ import io.keptlog.durability.DurabilityStrategy.ReplicatedStrategy;
 import io.keptlog.service.ClaimService.ClaimRequest;
 import io.keptlog.service.ClaimService.Claimed;
 import io.keptlog.service.ClaimService.GroupName;
+import io.keptlog.storage.Catalog;
 import io.keptlog.storage.InMemoryReports;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.SimulatedFiles;
 import io.keptlog.storage.journal.FileOffsetStore;
 import io.keptlog.storage.journal.SmallJournals;
 import io.keptlog.system.harness.Await;
+import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -51,6 +53,7 @@ class ClaimServiceTest {
     private final LiveReaders readers = new LiveReaders(fixture.poll, fixture.openLogs, 1_000, 1_000);
     private final AtomicInteger attempts = new AtomicInteger();
     private volatile int brokenPartition = -1;
+    private volatile ErrorCode brokenBy = ErrorCode.NOT_PRIMARY;
     private FileOffsetStore offsets;
     private ClaimService claims;
 
@@ -78,7 +81,7 @@ class ClaimServiceTest {
             @Override
             public <R> R call(PartitionSpec partition, int groupId, ClaimCall<R> call, Deadline deadline) {
                 if (partition.ref().partitionId() == brokenPartition) {
-                    throw new KeptlogException(ErrorCode.NOT_PRIMARY, "nobody owns it");
+                    throw new KeptlogException(brokenBy, "nobody owns it");
                 }
                 attempts.addAndGet(call instanceof ClaimCall.Claim ? 1 : 0);
                 return local.call(partition, groupId, call, deadline);
@@ -195,6 +198,30 @@ class ClaimServiceTest {
         produce(2, "a");
         assertThat(claim(Duration.ZERO, null).partitionId()).isEqualTo(2);
         assertThatThrownBy(() -> claim(Duration.ZERO, null)).hasMessage("nobody owns it");
+    }
+
+    @Test
+    void aGroupForWhichThereIsNoMemoryIsRefusedInsteadOfWaitingInEveryPartition() {
+        brokenPartition = 1;
+        brokenBy = ErrorCode.SERVER_BUSY;
+        Refusal.expect(
+                ErrorCode.SERVER_BUSY,
+                () -> claims.claim(new ClaimRequest(GROUP, 1, 1, 1_000, LONG, null, null), wait -> {
+                    throw new AssertionError("the worker waits");
+                }));
+    }
+
+    @Test
+    void claimsAreRefusedUntilEveryBrokerKnowsThem() {
+        var mixed = (Catalog) Proxy.newProxyInstance(
+                Catalog.class.getClassLoader(),
+                new Class<?>[] {Catalog.class},
+                (proxy, method, arguments) -> method.getName().equals("usesNewestFormat")
+                        ? false
+                        : method.invoke(fixture.catalogStore, arguments));
+        claims = new ClaimService(mixed, fixture.openLogs, null, readers, LONG);
+        Refusal.expect(ErrorCode.UPGRADE_IN_PROGRESS, () -> claim(Duration.ZERO, null));
+        Refusal.expect(ErrorCode.UPGRADE_IN_PROGRESS, () -> claims.unblock(GROUP, 0, new ClaimCall.Unblock(0, true)));
     }
 
     @Test
