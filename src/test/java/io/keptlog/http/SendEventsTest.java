@@ -104,6 +104,17 @@ class SendEventsTest extends EventsFixture {
     }
 
     @Test
+    void blankLinesAreDroppedBetweenJsonButNotInText() {
+        assertThat(send("", Client.NDJSON, "{}\n \t\r\n[]\n  ")
+                        .expect(201)
+                        .headers()
+                        .allValues("Keptlog-Warning"))
+                .isEmpty();
+        send("?split=lines", "text/plain", "a\n \n").expect(201);
+        assertThat(payloads()).containsExactly("{}", "[]", "a", " ");
+    }
+
+    @Test
     void eachEventGoesWhereItsKeyGoesAsAMessage() {
         topic = root.newTopic(4);
         String lines = IntStream.range(0, 2_500)

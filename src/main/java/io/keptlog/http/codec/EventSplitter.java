@@ -55,9 +55,11 @@ final class EventSplitter {
         if (lineTypes == null) {
             lineTypes = lineTypes();
         }
-        boolean mayBeJson = ContentTypes.isNdjson(type)
-                || ContentTypes.isJson(type)
-                || (ContentTypes.saysNothing(type) && (line[0] == '{' || line[0] == '['));
+        boolean shouldBeJson = ContentTypes.isNdjson(type) || ContentTypes.isJson(type);
+        if (shouldBeJson && isBlank(line, length)) {
+            return;
+        }
+        boolean mayBeJson = shouldBeJson || (ContentTypes.saysNothing(type) && (line[0] == '{' || line[0] == '['));
         EventAttributes attributes;
         try {
             boolean json = (mayBeJson || form.keyFrom() != null) && isJson(line, length);
@@ -66,6 +68,15 @@ final class EventSplitter {
             throw at("lines[" + index + "]", e);
         }
         add(attributes, line, 0, length);
+    }
+
+    private static boolean isBlank(byte[] line, int length) {
+        for (int i = 0; i < length; i++) {
+            if (line[i] != ' ' && line[i] != '\t' && line[i] != '\r') {
+                return false;
+            }
+        }
+        return true;
     }
 
     private LineTypes lineTypes() {
