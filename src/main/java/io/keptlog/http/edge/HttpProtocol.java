@@ -102,6 +102,17 @@ public final class HttpProtocol extends Http11NioProtocol {
         }
     }
 
+    /** The buffers of the first connections. Outside the heap, they save the JDK a copy of every reply; TLS makes a copy anyway. */
+    private static final class LargeBuffers extends SocketBufferHandler {
+        LargeBuffers(boolean direct) {
+            super(SOCKET_READ_BYTES, SOCKET_WRITE_LARGE_BYTES, direct);
+        }
+
+        /** Left to the garbage collector, because Tomcat would free them with sun.misc.Unsafe, which prints a warning. */
+        @Override
+        public void free() {}
+    }
+
     /** Accepts connections. */
     private static final class FairEndpoint extends NioEndpoint {
         private volatile int maxPerAddress = Integer.MAX_VALUE;
@@ -135,8 +146,7 @@ public final class HttpProtocol extends Http11NioProtocol {
         @Override
         protected NioChannel createChannel(SocketBufferHandler buffers) {
             boolean few = getConnectionCount() <= getMaxConnections() / SOCKET_WRITE_LARGE_PART;
-            return super.createChannel(
-                    few ? new SocketBufferHandler(SOCKET_READ_BYTES, SOCKET_WRITE_LARGE_BYTES, false) : buffers);
+            return super.createChannel(few ? new LargeBuffers(!isSSLEnabled()) : buffers);
         }
 
         private boolean isUsedSince(long millisSinceEpoch) {
