@@ -83,7 +83,9 @@ final class LogState {
     /** Only for the thread that runs the fsync, after it succeeded. */
     void synced(Tail newSynced) {
         long average = bytesPerSync;
-        bytesPerSync = average + (newSynced.bytes() - synced.bytes() - average) / SYNCS_IN_AVERAGE;
+        // Before compression: otherwise the zeros that are written ahead of small syncs would undo much of its saving.
+        long saved = newSynced.savedBytes() - (newSynced.segment() == synced.segment() ? synced.savedBytes() : 0);
+        bytesPerSync = average + (newSynced.bytes() - synced.bytes() + saved - average) / SYNCS_IN_AVERAGE;
         synced = newSynced;
         syncWatch.tell();
     }
