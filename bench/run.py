@@ -105,9 +105,13 @@ class Process:
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
     def written_bytes(self) -> int:
-        """What the process has sent to the disk, with pages that it wrote more than once."""
-        fields = dict(line.split(": ") for line in pathlib.Path(f"/proc/{self.process.pid}/io").read_text().splitlines())
-        return int(fields["write_bytes"])
+        """What the disk has written for the whole machine. The counter of a process is too high, because it counts whole large pages."""
+        os.sync()
+        device = os.stat(self.directory).st_dev
+        counters = pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
+        if not counters.exists():
+            raise SystemExit(f"{self.directory} is not on a block device; name another directory in BENCH_DIRECTORY")
+        return int(counters.read_text().split()[6]) * 512
 
     def close(self):
         self.process.terminate()
