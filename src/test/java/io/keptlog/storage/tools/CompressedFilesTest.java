@@ -13,6 +13,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.StoreObserver;
 import io.keptlog.domain.StoredCompression;
+import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.DamagedLog;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.LogStatus;
@@ -126,6 +127,25 @@ class CompressedFilesTest {
         assertThatThrownBy(() -> log.read(0, 1, 1, Visibility.TOPIC))
                 .isInstanceOfSatisfying(
                         KeptlogException.class, e -> assertThat(e.code()).isEqualTo(ErrorCode.PARTITION_DAMAGED));
+        node.close();
+    }
+
+    @Test
+    void readersThatKeepInflatedMessagesAreLimitedAndOtherPartitionsGoOn() {
+        PartitionLog log = node.create(Durability.REPLICATED, new Random(5), SEGMENT_BYTES);
+        int large = 4 << 20;
+        log.append(TestBatches.batch(1, large).storedWith(StoredCompression.LZ4), soon());
+        var held = new ArrayList<Slice>();
+        assertThatThrownBy(() -> {
+                    while (held.size() < Runtime.getRuntime().maxMemory() / 16 / large) {
+                        held.add(log.read(0, 1, 1, Visibility.TOPIC));
+                    }
+                })
+                .isInstanceOfSatisfying(
+                        KeptlogException.class, e -> assertThat(e.code()).isEqualTo(ErrorCode.SERVER_BUSY));
+        assertThat(readAll(node.store.find(spec.ref()))).isEqualTo(appended);
+        held.forEach(Slice::close);
+        assertThat(readAll(log)).hasSize(1);
         node.close();
     }
 
