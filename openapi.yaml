@@ -2645,6 +2645,7 @@ paths:
           - replicated
           - none
       - description: persisted makes this write more durable than the topic's policy.
+          archived also waits until it is in the server's archive.
         in: header
         name: Keptlog-Durability
         schema:
@@ -2652,6 +2653,7 @@ paths:
           enum:
           - replicated
           - persisted
+          - archived
       - description: "Makes retries safe: a random number that identifies this producer.\
           \ Needs the epoch and the sequence as well, and a partition or a key."
         in: header
@@ -3065,6 +3067,7 @@ paths:
           - replicated
           - none
       - description: persisted makes this write more durable than the topic's policy.
+          archived also waits until it is in the server's archive.
         in: header
         name: Keptlog-Durability
         schema:
@@ -3072,6 +3075,7 @@ paths:
           enum:
           - replicated
           - persisted
+          - archived
       - description: "For octet-stream and ndjson: the key that selects the partition."
         in: header
         name: Keptlog-Key
@@ -3707,6 +3711,14 @@ paths:
         required: true
         schema:
           type: string
+      - description: archived also waits until the messages are in the archive.
+        in: header
+        name: Keptlog-Durability
+        schema:
+          type: string
+          enum:
+          - persisted
+          - archived
       responses:
         "200":
           content:
@@ -4393,7 +4405,8 @@ components:
         application/json:
           schema:
             $ref: "#/components/schemas/Error"
-      description: Timed out. It is unknown whether the change was made.
+      description: Timed out. It is unknown whether the change was made. After archive_timeout
+        the messages are stored.
     Refused507:
       content:
         application/json:
@@ -4421,6 +4434,44 @@ components:
         more:
           type: boolean
           description: "Whether there are more than these 1,000."
+    Archive:
+      type: object
+      description: The second place of a single node.
+      properties:
+        behind:
+          $ref: "#/components/schemas/AtRisk"
+          description: The messages of the whole server that are not in the archive.
+        last_commit:
+          type:
+          - string
+          - "null"
+          format: date-time
+          description: The moment that a restore would bring back. An idle server
+            makes no new commits.
+        last_verified:
+          type:
+          - string
+          - "null"
+          format: date-time
+          description: When the archive was last read back and found intact.
+        problems:
+          type: array
+          items:
+            type: string
+        protects:
+          type: boolean
+          description: "Whether a restore after the loss of the disk would bring back\
+            \ everything but 'behind'. Not before the first upload is complete, and\
+            \ not on the data's own device."
+        single_writer:
+          type: boolean
+          description: "The store has no conditional writes, so it cannot fence a\
+            \ second server."
+        state:
+          type: string
+          description: "starting, running, failing (it keeps trying), or refused (the\
+            \ archive belongs to another data directory)."
+          example: running
     AtRisk:
       type: object
       properties:
@@ -4438,6 +4489,14 @@ components:
       description: Everything before end_offset was appended before the call and is
         now on stable storage.
       properties:
+        archived_end_offset:
+          type:
+          - integer
+          - "null"
+          format: uint64
+          description: "Only on a server with an archive: everything before it is\
+            \ there too."
+          minimum: 0
         end_offset:
           type: integer
           format: uint64
@@ -4768,6 +4827,14 @@ components:
       type: object
       description: Where the messages are and which failures they survive (the receipt).
       properties:
+        archived_end_offset:
+          type:
+          - integer
+          - "null"
+          format: uint64
+          description: Only on a server with an archive. Everything in the partition
+            before it is there too.
+          minimum: 0
         base_offset:
           type: integer
           format: uint64
@@ -4786,7 +4853,7 @@ components:
           example: 1
         durability:
           type: string
-          description: "The durability reached: replicated or persisted."
+          description: "The durability reached: replicated, persisted or archived."
           example: persisted
         end_offset:
           type: integer
@@ -5439,6 +5506,11 @@ components:
       description: What each kind of failure would do to the topic's acknowledged
         messages.
       properties:
+        archive:
+          description: Only on a server with an archive.
+          oneOf:
+          - $ref: "#/components/schemas/Archive"
+          - type: "null"
         consumer_offset_durability:
           type: string
           example: replicated
@@ -5476,7 +5548,8 @@ components:
           example: power_loss
         verdict:
           type: string
-          description: "kept, may_be_lost, lost, or unknown until copies are checked."
+          description: "kept, may_be_lost, lost, or unknown until copies or the archive\
+            \ are checked."
           example: may_be_lost
     Gap:
       type: object
@@ -6190,6 +6263,14 @@ components:
     PartitionDurability:
       type: object
       properties:
+        archived_end_offset:
+          type:
+          - integer
+          - "null"
+          format: uint64
+          description: "Only on a server with an archive: everything before it is\
+            \ there too."
+          minimum: 0
         at_risk:
           $ref: "#/components/schemas/AtRisk"
         end_offset:
@@ -6563,6 +6644,11 @@ components:
       description: "Whether the disk honours fsync, what a power failure could destroy\
         \ right now, and which recovery reports are open."
       properties:
+        archive:
+          description: Only on a server with an archive.
+          oneOf:
+          - $ref: "#/components/schemas/Archive"
+          - type: "null"
         at_risk:
           $ref: "#/components/schemas/AtRisk"
           description: "What a power failure could destroy right now, over all partitions."

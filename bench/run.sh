@@ -4,4 +4,8 @@ set -euo pipefail
 if [ "${1:-}" = --claims ]; then
     exec python3 "$(dirname "$0")/claims.py" "${@:2}"
 fi
+if [ "${1:-}" = --archive ]; then
+    cd "$(dirname "$0")/.."
+    exec mvn -B -ntp -Pquick,bench verify -Dtest=NoSuch -Dsurefire.failIfNoSpecifiedTests=false -Dit.test=ArchiveCostIT "${@:2}"
+fi
 exec python3 "$(dirname "$0")/run.py" "$@"

@@ -23,6 +23,7 @@ try mvn -B -ntp -Pci verify -Dtest=NoSuch -Dsurefire.failIfNoSpecifiedTests=fals
 try checks/iggy.sh
 try checks/histories.sh $((minutes * 60))
 try mvn -B -ntp -Pci verify -Dtest=ClaimHistoryTest -Dclaims.histories=$((minutes * 100)) -Dit.test=JobsUnderKillsIT -Dclaims.jobs=100000 -Dclaims.kills=5
+try mvn -B -ntp -Pci verify -Dtest=RestoreTest -Dkeptlog.stride=1 -Dit.test=ArchiveIT -Darchive.jobs=5000
 try checks/chaos.sh $((minutes * 60)) 3/3/2
 try FUZZ_SECONDS=$((minutes * 60)) checks/contract.sh
 # Each of six properties runs for so long.

@@ -15,6 +15,39 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: a sealed segment is damaged on disk"
           description: "Restore it from a backup, or repair it, before more of the device fails."
+      - alert: KeptlogArchiveFailing
+        expr: keptlog_archive_failing == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: the server cannot commit to its archive"
+          description: "The loss of the disk would cost everything since the last commit, and retention waits. GET /durability says why (docs/backup.md, Watching it)."
+      - alert: KeptlogArchiveBehind
+        expr: keptlog_archive_behind_seconds > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the archive is {{ $value | humanizeDuration }} behind"
+          description: "The store, the network or keptlog.archive.rate is slower than the writes (docs/backup.md, Watching it)."
+      - alert: KeptlogArchiveDoesNotProtect
+        expr: keptlog_archive_protects == 0
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the archive would not bring the messages back after the loss of the disk"
+          description: "The first upload is not complete, objects are damaged, or it is on the same device. GET /durability says which (docs/backup.md, Watching it)."
+      - alert: KeptlogArchiveHasHoles
+        expr: keptlog_archive_holes > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: retention has deleted messages before they were archived"
+          description: "The disk was nearly full while the archive was behind. GET /durability names the offsets (docs/backup.md, Watching it)."
+      - alert: KeptlogArchiveDamaged
+        expr: max_over_time(keptlog_archive_damaged_objects[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: objects of the archive were missing or damaged"
+          description: "The server uploads them again. Look for a lifecycle rule or a failing disk, and run 'keptlog archive verify' (docs/backup.md, Watching it)."
       - alert: KeptlogNoSpace
         expr: increase(keptlog_no_space_total[5m]) > 0
         labels: {severity: critical}

@@ -248,8 +248,8 @@ paths:
         - {name: ack, in: query, description: "replicated (default): wait for the topic's durability, also if that is persisted. none: do not wait.", schema: {type: string, enum: [replicated, none]}}
         - name: Keptlog-Durability
           in: header
-          description: persisted makes this write more durable than the topic's policy.
-          schema: {type: string, enum: [replicated, persisted]}
+          description: persisted makes this write more durable than the topic's policy. archived also waits until it is in the server's archive.
+          schema: {type: string, enum: [replicated, persisted, archived]}
         - name: Keptlog-Producer-Id
           in: header
           description: >-
@@ -430,8 +430,8 @@ paths:
         - {name: ack, in: query, description: "replicated (default): wait for the topic's durability, also if that is persisted. none: do not wait.", schema: {type: string, enum: [replicated, none]}}
         - name: Keptlog-Durability
           in: header
-          description: persisted makes this write more durable than the topic's policy.
-          schema: {type: string, enum: [replicated, persisted]}
+          description: persisted makes this write more durable than the topic's policy. archived also waits until it is in the server's archive.
+          schema: {type: string, enum: [replicated, persisted, archived]}
         - name: Keptlog-Key
           in: header
           description: "For octet-stream and ndjson: the key that selects the partition."
@@ -812,7 +812,7 @@ components:
           description: >-
             Exclusive. For an idempotent producer, the range can be longer than the request, and then contains its messages among others.
             It can also be shorter: then it contains the last messages, and the ones before were stored earlier.
-        durability: {type: string, example: persisted, description: "The durability reached: replicated or persisted."}
+        durability: {type: string, example: persisted, description: "The durability reached: replicated, persisted or archived."}
         stored_in: {type: string, example: stable_storage, description: "page_cache, stable_storage or ack_quorum."}
         copies: {type: integer, format: int32, example: 1, description: Number of proven copies.}
         epoch:
@@ -827,6 +827,11 @@ components:
           minimum: 0
           example: 42
           description: Everything in the partition before it is on stable storage.
+        archived_end_offset:
+          type: [integer, "null"]
+          format: uint64
+          minimum: 0
+          description: Only on a server with an archive. Everything in the partition before it is there too.
         content_differs:
           type: [boolean, "null"]
           description: Only if true. Other messages are stored under sequence numbers of this request; they stay, and these were not stored.
@@ -848,5 +853,5 @@ components:
     Refused503:
       description: >-
         Temporarily unavailable: the server is busy or shutting down, the partition is fenced, or there is no quorum. Nothing was changed.
-    Refused504: {description: Timed out. It is unknown whether the change was made.}
+    Refused504: {description: Timed out. It is unknown whether the change was made. After archive_timeout the messages are stored.}
     Refused507: {description: The disk is full; nothing was changed.}

@@ -23,6 +23,56 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples: [{labels: '{alertname="KeptlogSegmentDamaged", instance="broker-1"}', value: 1}]
+  - name: KeptlogArchiveFailing
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_archive_failing{job="keptlog", instance="broker-1"}', values: '0x20 1x40'}
+      - {series: 'keptlog_archive_failing{job="keptlog", instance="broker-2"}', values: '0x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogArchiveFailing", instance="broker-1"}', value: 1}]
+  - name: KeptlogArchiveBehind
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_archive_behind_seconds{job="keptlog", instance="broker-1"}', values: '4x20 900x40'}
+      - {series: 'keptlog_archive_behind_seconds{job="keptlog", instance="broker-2"}', values: '4x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogArchiveBehind", instance="broker-1"}', value: 1}]
+  - name: KeptlogArchiveDoesNotProtect
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_archive_protects{job="keptlog", instance="broker-1"}', values: '1x20 0x40'}
+      - {series: 'keptlog_archive_protects{job="keptlog", instance="broker-2"}', values: '1x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogArchiveDoesNotProtect", instance="broker-1"}', value: 1}]
+  - name: KeptlogArchiveHasHoles
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_archive_holes{job="keptlog", instance="broker-1"}', values: '0x20 1x40'}
+      - {series: 'keptlog_archive_holes{job="keptlog", instance="broker-2"}', values: '0x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogArchiveHasHoles", instance="broker-1"}', value: 1}]
+  - name: KeptlogArchiveDamaged
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_archive_damaged_objects{job="keptlog", instance="broker-1"}', values: '0x20 2x40'}
+      - {series: 'keptlog_archive_damaged_objects{job="keptlog", instance="broker-2"}', values: '0x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogArchiveDamaged", instance="broker-1"}', value: 1}]
   - name: KeptlogNoSpace
     interval: 1m
     input_series:

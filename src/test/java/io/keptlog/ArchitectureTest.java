@@ -138,6 +138,19 @@ class ArchitectureTest {
                         "io.keptlog.storage.log..", "io.keptlog.storage.journal..", "io.keptlog.storage.file.."));
     }
 
+    /** A server without an archive loads none of it. */
+    @Test
+    void theArchiveStaysInItsRooms() {
+        mayOnlyKnow("archive", "storage", "domain");
+        holds(slices().matching("io.keptlog.archive.(*)..").should().beFreeOfCycles());
+        holds(noClasses()
+                .that()
+                .resideOutsideOfPackage("io.keptlog.archive.store")
+                .should()
+                .dependOnClassesThat()
+                .resideInAPackage("software.amazon.."));
+    }
+
     @Test
     void thePackagesOfTheCommandLineHaveNoCycles() {
         holds(slices().matching("io.keptlog.cli.(*)..").should().beFreeOfCycles());
@@ -212,7 +225,9 @@ class ArchitectureTest {
                         "io.keptlog.storage.tools.",
                         "io.keptlog.storage.journal.JournalFile",
                         "io.keptlog.storage.log.LogSegment",
+                        "io.keptlog.archive.format.LineageFile",
                         // These write files that nobody else has open yet.
+                        "io.keptlog.archive.restore.SegmentAssembly",
                         "io.keptlog.storage.log.SegmentSpace",
                         "io.keptlog.storage.log.format.PartitionDirectories",
                         "io.keptlog.storage.log.format.CheckpointFile",
@@ -223,7 +238,10 @@ class ArchitectureTest {
     @Test
     void journalsAreSyncedByTheirGroupCommit() {
         holds(classesThatCall("io.keptlog.storage.journal.JournalFile", "sync")
-                .should(onlyBe("io.keptlog.storage.journal.Journal", "io.keptlog.storage.journal.JournalCompaction")));
+                .should(onlyBe(
+                        "io.keptlog.storage.journal.Journal",
+                        "io.keptlog.storage.journal.JournalCompaction",
+                        "io.keptlog.storage.journal.JournalImages")));
     }
 
     private static GivenClassesConjunction classesThatCall(String owner, String method) {

@@ -32,6 +32,8 @@ class DocumentedBlocksTest {
             "system/ReadmeTourIT",
             "docs/api.md",
             "system/DocumentedCommandsIT",
+            "docs/backup.md",
+            "system/ArchiveIT",
             "docs/claims.md",
             "system/DocumentedCommandsIT",
             "docs/command-line.md",

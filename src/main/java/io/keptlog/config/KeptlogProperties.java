@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.config;
 
+import io.keptlog.archive.store.ArchiveUrl;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
@@ -43,6 +44,7 @@ import org.springframework.util.unit.DataSize;
  * @param rootPassword password of the first user of a new store; requires root-username
  * @param live event streams and long polls
  * @param scrub the background check of sealed segments
+ * @param archive the second place of a single node
  * @param cluster replication over several machines
  */
 @ConfigurationProperties("keptlog")
@@ -67,6 +69,7 @@ public record KeptlogProperties(
         @Nullable String rootPassword,
         @DefaultValue Live live,
         @DefaultValue Scrubbing scrub,
+        @DefaultValue Archiving archive,
         @DefaultValue Cluster cluster) {
     /** Default for the whole server: half of its connections, so that producers find a free one. */
     static final int LIVE_READERS_DEFAULT = 4_096;
@@ -124,6 +127,43 @@ public record KeptlogProperties(
     }
 
     /**
+     * The second place of a single node.
+     *
+     * @param url file:///path or s3://bucket/prefix, made with 'keptlog archive init'; absent = no archive
+     * @param interval time between commits; 8 MiB of messages start one sooner
+     * @param keep how far back a restore can go
+     * @param rate bytes uploaded per second; 0 = no limit
+     * @param writeTimeout how long a write with the durability archived waits for the archive
+     * @param singleWriter accepts a store without conditional writes; then you must make sure that only one server writes there
+     * @param verifyRate bytes per second at which the archive is read back; 0 turns that off
+     * @param verifyEvery time between two such passes
+     */
+    public record Archiving(
+            @Nullable String url,
+            @DefaultValue("5s") Duration interval,
+            @DefaultValue("7d") Duration keep,
+            @DefaultValue("0") DataSize rate,
+            @DefaultValue("30s") Duration writeTimeout,
+            @DefaultValue("false") boolean singleWriter,
+            @DefaultValue("4MB") DataSize verifyRate,
+            @DefaultValue("7d") Duration verifyEvery) {
+        public Archiving {
+            try {
+                var unused = url == null ? null : ArchiveUrl.parse(url);
+            } catch (IllegalArgumentException e) {
+                throw refused("archive.url", String.valueOf(e.getMessage()));
+            }
+            requireBetween("archive.interval", interval, Duration.ofMillis(50), Duration.ofHours(1));
+            requireBetween("archive.keep", keep, Duration.ZERO, Duration.ofDays(36_500));
+            requireBetween("archive.write-timeout", writeTimeout, Duration.ofMillis(100), Duration.ofMinutes(5));
+            requireBetween("archive.verify-every", verifyEvery, Duration.ofMillis(100), Duration.ofDays(365));
+            if (rate.isNegative() || verifyRate.isNegative()) {
+                throw refused(rate.isNegative() ? "archive.rate" : "archive.verify-rate", "must not be negative");
+            }
+        }
+    }
+
+    /**
      * The settings of a cluster, which apply when metadataUri is set.
      *
      * @param metadataUri the cluster's metadata store, for example zk:host:2181; absent = a single node with its own files
@@ -166,6 +206,9 @@ public record KeptlogProperties(
         trustedProxies = List.copyOf(trustedProxies);
         if (dataDir.toString().isBlank()) {
             throw refused("data-dir", "must not be empty");
+        }
+        if (archive.url() != null && cluster.metadataUri() != null) {
+            throw refused("archive.url", "is for a single node. In a cluster, BookKeeper keeps the copies");
         }
         requireBetween("write-timeout", writeTimeout, Duration.ofMillis(100), Duration.ofMinutes(1));
         requireBetween("flush-age", flushAge, Duration.ofMillis(10), Duration.ofHours(1));

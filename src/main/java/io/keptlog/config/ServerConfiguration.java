@@ -31,6 +31,7 @@ import io.keptlog.metrics.MessageTimes;
 import io.keptlog.metrics.ServiceMeters;
 import io.keptlog.metrics.StatsSampler;
 import io.keptlog.metrics.StoreMeters;
+import io.keptlog.service.ArchiveService;
 import io.keptlog.service.CatalogService;
 import io.keptlog.service.ClientRegistry;
 import io.keptlog.service.ClusterService;
@@ -96,6 +97,7 @@ import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
 @EnableConfigurationProperties(KeptlogProperties.class)
 @Import({
     EdgeAndUsers.class,
+    ArchiveConfiguration.class,
     EventsConfiguration.class,
     StoreMeters.class,
     ServiceMeters.class,
@@ -219,11 +221,12 @@ public class ServerConfiguration {
             OpenLogs openLogs,
             OffsetStore offsets,
             RecoveryReports reports,
+            ArchiveService archive,
             ServiceObserver observer,
             InstantSource clock,
             KeptlogProperties properties) {
         return new RetentionService(
-                catalog, openLogs, offsets, reports, observer, clock, properties.retentionInterval());
+                catalog, openLogs, offsets, reports, archive, observer, clock, properties.retentionInterval());
     }
 
     // Messages and offsets

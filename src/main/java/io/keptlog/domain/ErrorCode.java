@@ -140,6 +140,8 @@ public enum ErrorCode {
     /** The outcome is unknown: the offset may be stored. */
     OFFSET_WRITE_TIMEOUT(504),
     PARTITION_READ_TIMEOUT(504),
+    /** The messages are persisted on the server, but the archive has not confirmed them. */
+    ARCHIVE_TIMEOUT(504),
     /** The disk is full; nothing was stored. */
     NO_SPACE(507);
 

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.keptlog.access.AccessControl;
+import io.keptlog.domain.ArchiveStatus;
 import io.keptlog.domain.DiskProbeResult;
 import io.keptlog.domain.DiskProbeResult.SyncLatency;
 import io.keptlog.domain.Durability.AtRisk;
@@ -10,6 +12,7 @@ import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.RecoveryReport.KeptReport;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues.U64;
+import io.keptlog.service.ArchiveService;
 import io.keptlog.service.ExplainService;
 import io.keptlog.service.HealthService;
 import io.keptlog.service.HealthService.ServerDurability;
@@ -17,6 +20,7 @@ import io.keptlog.service.ProduceService;
 import io.keptlog.service.RecoveryService;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.Parameter;
+import io.swagger.v3.oas.annotations.enums.ParameterIn;
 import io.swagger.v3.oas.annotations.media.Schema;
 import io.swagger.v3.oas.annotations.tags.Tag;
 import jakarta.servlet.http.HttpServletRequest;
@@ -42,6 +46,8 @@ class DurabilityController {
     private final ExplainService explains;
     private final HealthService health;
     private final RecoveryService recovery;
+    private final ArchiveService archive;
+    private final Confirmations confirmations;
     private final AccessControl access;
     private final ResourceAccess resources;
 
@@ -50,12 +56,16 @@ class DurabilityController {
             ExplainService explains,
             HealthService health,
             RecoveryService recovery,
+            ArchiveService archive,
+            Confirmations confirmations,
             AccessControl access,
             ResourceAccess resources) {
         this.produce = produce;
         this.explains = explains;
         this.health = health;
         this.recovery = recovery;
+        this.archive = archive;
+        this.confirmations = confirmations;
         this.access = access;
         this.resources = resources;
     }
@@ -64,13 +74,23 @@ class DurabilityController {
             summary = "Wait until everything appended so far is on stable storage",
             description =
                     "A barrier for one partition. Needs send_messages. Works for replicated and persisted topics.")
+    @Parameter(
+            name = WriteHeaders.DURABILITY_WANTED,
+            in = ParameterIn.HEADER,
+            description = "archived also waits until the messages are in the archive.",
+            schema =
+                    @Schema(
+                            type = "string",
+                            allowableValues = {"persisted", "archived"}))
     @PostMapping(TOPIC_PATH + "/partitions/{partition_id}/flush")
     BarrierReply flushPartition(HttpServletRequest http, @PathVariable("partition_id") String partition) {
         Topic at = resources.topic(http, AccessControl::sendMessages);
         Runnable check = resources.afterWaits(http, at, AccessControl::sendMessages);
-        var reached = produce.flush(at.stream(), at.topic(), WireValues.u32(partition, "partition_id"));
-        check.run();
-        return BarrierReply.of(reached);
+        var reached = confirmations.flush(
+                http, () -> produce.flush(at.stream(), at.topic(), WireValues.u32(partition, "partition_id")), check);
+        Long archivedEnd = archive.archivedEnd(
+                reached.partition().ref(), reached.partition().incarnation());
+        return BarrierReply.of(reached, archivedEnd);
     }
 
     @Operation(
@@ -120,7 +140,7 @@ class DurabilityController {
     @GetMapping("/durability")
     DurabilityReply getServerDurability() {
         access.readServers();
-        return DurabilityReply.of(health.durability());
+        return DurabilityReply.of(health.durability(), archive.status());
     }
 
     @Schema(description = "What recovery found and did. Ranges exclude their end; −1 where a range does not apply.")
@@ -181,8 +201,12 @@ class DurabilityController {
             @Schema(description = "The first ten of them, each with its reason.") List<String> faultReasons,
             @Schema(description = "Recovery reports that nobody has resolved yet.") int openReports,
             @Schema(description = "Size of the data that recovery moved to quarantine; -1 when it is unknown.")
-                    long quarantineBytes) {
-        public static DurabilityReply of(ServerDurability now) {
+                    long quarantineBytes,
+            @JsonInclude(JsonInclude.Include.NON_NULL)
+                    @Schema(description = "Only on a server with an archive.")
+                    @Nullable
+                    ArchiveReply archive) {
+        public static DurabilityReply of(ServerDurability now, @Nullable ArchiveStatus archive) {
             return new DurabilityReply(
                     now.disk().map(DiskReply::of).orElse(null),
                     now.atRisk(),
@@ -193,7 +217,8 @@ class DurabilityController {
                             .map(fault -> fault.component() + ": " + fault.reason())
                             .toList(),
                     now.openReports(),
-                    now.quarantineBytes());
+                    now.quarantineBytes(),
+                    ArchiveReply.of(archive));
         }
     }
 
@@ -207,7 +232,11 @@ class DurabilityController {
                             description =
                                     "Damage and faults that are known already: those of the server that answers, and all open recovery reports.")
                     List<String> problems,
-            @Schema(description = "null when the server stores nothing on its own disk.") @Nullable Device device) {
+            @Schema(description = "null when the server stores nothing on its own disk.") @Nullable Device device,
+            @JsonInclude(JsonInclude.Include.NON_NULL)
+                    @Schema(description = "Only on a server with an archive.")
+                    @Nullable
+                    ArchiveReply archive) {
         @Schema(name = "DiskVerdict")
         public record Device(
                 @Schema(
@@ -231,7 +260,8 @@ class DurabilityController {
                                 example = "power_loss")
                         String failure,
                 @Schema(
-                                description = "kept, may_be_lost, lost, or unknown until copies are checked.",
+                                description =
+                                        "kept, may_be_lost, lost, or unknown until copies or the archive are checked.",
                                 example = "may_be_lost")
                         String verdict,
                 AtRisk atRisk) {}
@@ -241,6 +271,10 @@ class DurabilityController {
                 int partitionId,
                 U64 endOffset,
                 U64 persistedEndOffset,
+                @JsonInclude(JsonInclude.Include.NON_NULL)
+                        @Schema(description = "Only on a server with an archive: everything before it is there too.")
+                        @Nullable
+                        U64 archivedEndOffset,
                 AtRisk atRisk,
                 @Schema(
                                 description = "open, fenced, damaged, read_only, closed, or unavailable when no broker"
@@ -260,21 +294,32 @@ class DurabilityController {
                                     p.partitionId(),
                                     new U64(p.endOffset()),
                                     new U64(p.persistedEndOffset()),
+                                    p.archivedEndOffset() == null ? null : new U64(p.archivedEndOffset()),
                                     p.atRisk(),
                                     p.state()))
                             .toList(),
                     explanation.problems(),
-                    explanation.disk().map(Device::of).orElse(null));
+                    explanation.disk().map(Device::of).orElse(null),
+                    ArchiveReply.of(explanation.archive()));
         }
     }
 
     @Schema(description = "Everything before end_offset was appended before the call and is now on stable storage.")
-    public record BarrierReply(int partitionId, U64 endOffset, U64 persistedEndOffset, U64 epoch) {
-        public static BarrierReply of(ProduceService.Flushed barrier) {
+    public record BarrierReply(
+            int partitionId,
+            U64 endOffset,
+            U64 persistedEndOffset,
+            @JsonInclude(JsonInclude.Include.NON_NULL)
+                    @Schema(description = "Only on a server with an archive: everything before it is there too.")
+                    @Nullable
+                    U64 archivedEndOffset,
+            U64 epoch) {
+        public static BarrierReply of(ProduceService.Flushed barrier, @Nullable Long archivedEnd) {
             return new BarrierReply(
-                    barrier.partitionId(),
+                    barrier.partition().ref().partitionId(),
                     new U64(barrier.endOffset()),
                     new U64(barrier.persistedEndOffset()),
+                    archivedEnd == null ? null : new U64(archivedEnd),
                     new U64(barrier.epoch()));
         }
     }

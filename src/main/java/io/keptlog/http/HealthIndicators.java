@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http;
 
+import io.keptlog.domain.ArchiveStatus;
 import io.keptlog.domain.Fault;
 import io.keptlog.domain.RecoveryReport.KeptReport;
+import io.keptlog.service.ArchiveService;
 import io.keptlog.service.DiskProbeCache;
 import io.keptlog.service.HealthService;
 import io.keptlog.service.RecoveryService;
@@ -15,7 +17,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 
 /**
- * The components of {@code /actuator/health}, each named after its bean. Only {@code storage}, {@code writable} and {@code connected} can be DOWN: the others
+ * The components of {@code /actuator/health}, each named after its bean. Only {@code storage}, {@code archive}, {@code writable} and {@code connected} can be DOWN: the others
  * report what somebody should look at, while the server serves as before.
  */
 @Configuration(proxyBeanMethods = false)
@@ -48,6 +50,23 @@ class HealthIndicators {
             return Health.down()
                     .withDetail("count", faults.size())
                     .withDetail("faults", shown)
+                    .build();
+        };
+    }
+
+    /** DOWN while commits fail, or the archive belongs to another data directory. No probe includes it: the server serves as before. */
+    @Bean
+    HealthIndicator archiveHealthIndicator(ArchiveService archive) {
+        return () -> {
+            ArchiveStatus status = archive.status();
+            if (status == null) {
+                return Health.up().withDetail("state", "none").build();
+            }
+            return (status.isStuck() ? Health.down() : Health.up())
+                    .withDetail("state", WireValues.word(status.state()))
+                    .withDetail("protects", status.protects())
+                    .withDetail("behind", status.behind())
+                    .withDetail("problems", status.problems())
                     .build();
         };
     }

@@ -32,6 +32,7 @@ class MessageController implements MessageRequests {
     private final EventController events;
     private final ClaimController claims;
     private final ProduceService messages;
+    private final Confirmations confirmations;
     private final ResourceAccess resources;
     private final RequestInterceptor interceptor;
 
@@ -41,6 +42,7 @@ class MessageController implements MessageRequests {
             EventController events,
             ClaimController claims,
             ProduceService messages,
+            Confirmations confirmations,
             ResourceAccess resources,
             RequestInterceptor interceptor) {
         this.produce = produce;
@@ -48,6 +50,7 @@ class MessageController implements MessageRequests {
         this.events = events;
         this.claims = claims;
         this.messages = messages;
+        this.confirmations = confirmations;
         this.resources = resources;
         this.interceptor = interceptor;
     }
@@ -132,7 +135,8 @@ class MessageController implements MessageRequests {
         Runnable check = resources.afterWaits(http, at, AccessControl::sendMessages);
         long partitionId = WireValues.u32(partition, "partition_id");
         switch (fsync) {
-            case "true", "fsync=true" -> messages.flush(at.stream(), at.topic(), partitionId);
+            case "true", "fsync=true" -> confirmations.flush(
+                    http, () -> messages.flush(at.stream(), at.topic(), partitionId), check);
             case "false", "fsync=false" -> messages.requirePartition(at.stream(), at.topic(), partitionId);
             default -> throw new KeptlogException(ErrorCode.INVALID_COMMAND, "'fsync' must be true or false.", "fsync");
         }

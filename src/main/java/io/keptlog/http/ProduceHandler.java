@@ -44,11 +44,13 @@ class ProduceHandler {
     private final ProduceCodec codec;
     private final ProduceService produce;
     private final FormatGate format;
+    private final Confirmations confirmations;
 
-    ProduceHandler(ProduceCodec codec, ProduceService produce, FormatGate format) {
+    ProduceHandler(ProduceCodec codec, ProduceService produce, FormatGate format, Confirmations confirmations) {
         this.codec = codec;
         this.produce = produce;
         this.format = format;
+        this.confirmations = confirmations;
     }
 
     /**
@@ -57,7 +59,7 @@ class ProduceHandler {
     void serve(Topic at, Runnable check, HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotSupportedException {
         MediaType type = contentType(request);
-        WriteOptions options = WriteHeaders.read(request);
+        WriteOptions options = confirmations.optionsOf(request);
         boolean storesKey = format.isOpen();
         if (NDJSON.isCompatibleWith(type)) {
             Partitioning partitioning = partitioning(request);
@@ -82,7 +84,7 @@ class ProduceHandler {
             } else {
                 Receipt receipt =
                         produce.produce(at.stream(), at.topic(), body.partitioning(), batch, options.wanted());
-                Confirmations.replyStored(response, List.of(receipt), options.wanted(), null);
+                confirmations.replyStored(response, List.of(receipt), options, null);
             }
         }
     }
@@ -167,7 +169,7 @@ class ProduceHandler {
         if (!stored.options.waits()) {
             Confirmations.replyAccepted(response, stored.last == null ? Content.SAME : stored.last.content());
         } else {
-            Confirmations.replyStored(response, List.of(stored.await(lines)), stored.options.wanted(), lines);
+            confirmations.replyStored(response, List.of(stored.await(lines)), stored.options, lines);
         }
     }
 
@@ -212,7 +214,8 @@ class ProduceHandler {
         /** Makes the lines that the error reports as stored as durable as promised. When that fails, its own error is the one to report. */
         void awaitBefore(KeptlogException error) {
             if (last != null && options.waits()) {
-                await(error.details().get("stored_lines") instanceof Number n ? n.longValue() : 0);
+                long stored = error.details().get("stored_lines") instanceof Number n ? n.longValue() : 0;
+                confirmations.awaitArchive(List.of(await(stored)), options, stored);
             }
         }
     }

@@ -62,12 +62,14 @@ class SendEventsHandler {
 
     private final EventCodec codec;
     private final EventSendService events;
+    private final Confirmations confirmations;
     private final BatchSize ofWholeBody;
     private final BatchSize ofAtomicBody;
 
-    SendEventsHandler(EventCodec codec, EventSendService events, HttpSettings settings) {
+    SendEventsHandler(EventCodec codec, EventSendService events, Confirmations confirmations, HttpSettings settings) {
         this.codec = codec;
         this.events = events;
+        this.confirmations = confirmations;
         this.ofWholeBody = batchSize(BATCH_PER_BODY * settings.requestBodyBytes());
         this.ofAtomicBody = batchSize(ATOMIC_BATCH_PER_BODY * settings.requestBodyBytes());
     }
@@ -79,7 +81,7 @@ class SendEventsHandler {
     /** @param check runs before events are stored, because a body may take minutes to arrive; throws when the caller may no longer send */
     void serve(Topic at, Runnable check, HttpServletRequest request, HttpServletResponse response) throws IOException {
         Extras.refuseAll(request, KNOWN);
-        WriteOptions options = WriteHeaders.read(request);
+        WriteOptions options = confirmations.optionsOf(request);
         byte[] idempotencyKey = idempotencyKey(request, options);
         EventForm form = form(request, idempotencyKey != null);
         Partitioning partitioning = partitioning(request, form.shared().key());
@@ -100,7 +102,10 @@ class SendEventsHandler {
             // That stored events may be lost matters more than why the rest was refused.
             failure = stored.failure() != null ? stored.failure() : failure;
             if (failure != null) {
-                throw Confirmations.listedIn(
+                if (stored.failure() == null) {
+                    confirmations.awaitArchive(stored.receipts(), options, lines);
+                }
+                throw confirmations.listedIn(
                         lines == null ? failure : failure.with("stored_lines", lines), stored.receipts());
             }
             if (batches.replaysDeadLetters()) {
@@ -116,7 +121,7 @@ class SendEventsHandler {
                         "'key_from' found no key in " + withoutKey + " of " + stored.events() + " events.");
             }
             if (options.waits()) {
-                Confirmations.replyStored(response, stored.receipts(), options.wanted(), lines);
+                confirmations.replyStored(response, stored.receipts(), options, lines);
             } else {
                 Confirmations.replyAccepted(response, stored.content());
             }

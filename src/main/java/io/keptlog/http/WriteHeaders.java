@@ -20,18 +20,32 @@ final class WriteHeaders {
     static final String EXPECTED_OFFSET = "Keptlog-Expected-Offset";
     static final String DURABILITY_WANTED = "Keptlog-Durability";
 
+    static final String ARCHIVED = "archived";
+
     private WriteHeaders() {}
 
     static WriteOptions read(HttpServletRequest request) {
         boolean waits = request.getQueryString() == null || waits(request.getParameter("ack"));
-        Durability wanted = durability(request.getHeader(DURABILITY_WANTED));
+        boolean archived = wantsArchived(request);
+        Durability wanted = archived ? Durability.PERSISTED : durability(request.getHeader(DURABILITY_WANTED));
         if (!waits && wanted != null) {
             throw new KeptlogException(
                     ErrorCode.BAD_REQUEST,
                     DURABILITY_WANTED + " cannot be combined with ack=none, which does not wait for storage.",
                     DURABILITY_WANTED);
         }
-        return new WriteOptions(waits, wanted, producer(request), expectedOffset(request.getHeader(EXPECTED_OFFSET)));
+        return new WriteOptions(
+                waits, wanted, archived, producer(request), expectedOffset(request.getHeader(EXPECTED_OFFSET)));
+    }
+
+    /** @throws KeptlogException BAD_REQUEST: the header names no level */
+    static boolean wantsArchived(HttpServletRequest request) {
+        String text = request.getHeader(DURABILITY_WANTED);
+        if (ARCHIVED.equalsIgnoreCase(text)) {
+            return true;
+        }
+        var unused = durability(text);
+        return false;
     }
 
     /** Whether the request is answered when its messages are as durable as promised, and not already when they are appended. */
@@ -54,7 +68,7 @@ final class WriteHeaders {
                 : Durability.parse(text)
                         .orElseThrow(() -> new KeptlogException(
                                 ErrorCode.BAD_REQUEST,
-                                DURABILITY_WANTED + " must be replicated or persisted.",
+                                DURABILITY_WANTED + " must be replicated, persisted or archived.",
                                 DURABILITY_WANTED));
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service;
 
+import io.keptlog.domain.ArchiveStatus;
 import io.keptlog.domain.ClusterView.BookieView;
 import io.keptlog.domain.ClusterView.BookieView.JournalSync;
 import io.keptlog.domain.ClusterView.PartitionReplication;
@@ -34,6 +35,7 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /** Explains what each kind of failure would do to a topic's messages right now. */
 public final class ExplainService {
@@ -42,6 +44,7 @@ public final class ExplainService {
     private final Optional<Replication> replication;
     private final DiskProbeCache disk;
     private final Problems problems;
+    private final ArchiveService archive;
     private final InstantSource clock;
 
     /** @param replication empty on a single node */
@@ -51,12 +54,14 @@ public final class ExplainService {
             Optional<Replication> replication,
             DiskProbeCache disk,
             Problems problems,
+            ArchiveService archive,
             InstantSource clock) {
         this.catalog = catalog;
         this.openLogs = openLogs;
         this.replication = replication;
         this.disk = disk;
         this.problems = problems;
+        this.archive = archive;
         this.clock = clock;
     }
 
@@ -68,7 +73,7 @@ public final class ExplainService {
 
     public enum Verdict {
         KEPT,
-        /** Nobody has checked the copies since bookies went away, or since the partition got its owner. */
+        /** Nobody has checked the copies since bookies went away, or since the partition got its owner; or the archive cannot be read. */
         UNKNOWN,
         MAY_BE_LOST,
         LOST
@@ -89,7 +94,12 @@ public final class ExplainService {
      * @param state open, fenced, damaged, read_only, closed, or unavailable when no broker answers for it
      */
     public record PartitionState(
-            int partitionId, long endOffset, long persistedEndOffset, AtRisk atRisk, String state) {}
+            int partitionId,
+            long endOffset,
+            long persistedEndOffset,
+            @Nullable Long archivedEndOffset,
+            AtRisk atRisk,
+            String state) {}
 
     public record Explanation(
             Durability durability,
@@ -97,33 +107,38 @@ public final class ExplainService {
             List<Failure> failures,
             List<PartitionState> partitions,
             List<String> problems,
-            Optional<DiskProbeResult> disk) {}
+            Optional<DiskProbeResult> disk,
+            @Nullable ArchiveStatus archive) {}
 
     public Explanation explain(Identifier stream, Identifier topic) {
         TopicEntry entry = CatalogLookup.topic(catalog.state(), stream, topic, Missing.PLAIN);
         List<PartitionState> partitions = new ArrayList<>();
         AtRisk unsynced = AtRisk.NOTHING;
+        AtRisk unarchived = AtRisk.NOTHING;
+        ArchiveStatus second = archive.status();
         var stored = new HashMap<PartitionSpec, AtRisk>();
         for (PartitionSpec spec : entry.specs()) {
             PartitionLog log = openLogs.findNow(spec);
             int id = spec.ref().partitionId();
             if (log == null) {
-                partitions.add(new PartitionState(id, 0, 0, AtRisk.NOTHING, "closed"));
+                partitions.add(new PartitionState(id, 0, 0, null, AtRisk.NOTHING, "closed"));
                 continue;
             }
             LogStatus status;
             try {
                 status = log.status();
             } catch (KeptlogException e) {
-                partitions.add(new PartitionState(id, 0, 0, AtRisk.NOTHING, stateWithoutStatus(e)));
+                partitions.add(new PartitionState(id, 0, 0, null, AtRisk.NOTHING, stateWithoutStatus(e)));
                 continue;
             }
             unsynced = unsynced.plus(status.atRisk());
+            unarchived = unarchived.plus(archive.behind(log));
             stored.put(spec, everything(log, status));
             partitions.add(new PartitionState(
                     id,
                     status.endOffset(),
                     status.persistedEnd(),
+                    archive.archivedEnd(spec.ref(), spec.incarnation()),
                     status.atRisk(),
                     status.state().name().toLowerCase(Locale.ROOT)));
         }
@@ -132,9 +147,15 @@ public final class ExplainService {
         var found = new ArrayList<>(problems.problemsOf(entry));
         List<Failure> failures = replication.isPresent()
                 ? clusterFailures(replication.get(), entry, stored, all, found::add)
-                : singleNodeFailures(durability, unsynced, all, disk.last());
+                : singleNodeFailures(durability, unsynced, all, disk.last(), deviceLoss(second, unarchived, all));
         return new Explanation(
-                durability, entry.options().consumerOffsetDurability(), failures, partitions, found, disk.last());
+                durability,
+                entry.options().consumerOffsetDurability(),
+                failures,
+                partitions,
+                found,
+                disk.last(),
+                second);
     }
 
     private AtRisk everything(PartitionLog log, LogStatus status) {
@@ -168,14 +189,26 @@ public final class ExplainService {
 
     /** On a disk in memory, or in a container's own layer, a power failure destroys the disk's contents. */
     private static List<Failure> singleNodeFailures(
-            Durability durability, AtRisk unsynced, AtRisk all, Optional<DiskProbeResult> disk) {
+            Durability durability, AtRisk unsynced, AtRisk all, Optional<DiskProbeResult> disk, Failure deviceLoss) {
         boolean isVolatile =
                 disk.map(d -> d.verdict() == DiskProbeResult.Verdict.VOLATILE).orElse(false);
         Verdict syncedOnly = durability == Durability.PERSISTED ? Verdict.KEPT : Verdict.MAY_BE_LOST;
         return List.of(
                 Failure.PROCESS_CRASH,
                 new Failure("power_loss", isVolatile ? Verdict.LOST : syncedOnly, isVolatile ? all : unsynced),
-                new Failure("device_loss", Verdict.LOST, all));
+                deviceLoss);
+    }
+
+    private static Failure deviceLoss(@Nullable ArchiveStatus archive, AtRisk unarchived, AtRisk all) {
+        boolean protects = archive != null && archive.protects();
+        // An archive that cannot be read may well have earlier commits, and a damaged one has all but a part.
+        boolean unknown = archive != null
+                && !archive.sameDevice()
+                && (archive.state() == ArchiveStatus.State.FAILING || archive.state() == ArchiveStatus.State.RUNNING);
+        return new Failure(
+                "device_loss",
+                protects ? Verdict.MAY_BE_LOST : unknown ? Verdict.UNKNOWN : Verdict.LOST,
+                protects ? unarchived : all);
     }
 
     private static List<Failure> clusterFailures(

@@ -295,6 +295,7 @@ public final class ProduceService {
                 evidence.durability(), pending.messages(), pending.bytes(), System.nanoTime() - pending.startNanos());
         return new Receipt(
                 route.partition().ref(),
+                route.partition().incarnation(),
                 route.policy(),
                 pending.baseOffset(),
                 pending.appended().endOffset(),
@@ -316,6 +317,7 @@ public final class ProduceService {
      */
     public record Receipt(
             PartitionRef partition,
+            long incarnation,
             Durability policy,
             long baseOffset,
             long endOffset,
@@ -333,6 +335,7 @@ public final class ProduceService {
         public Receipt from(long firstOffset, boolean allDuplicates) {
             return new Receipt(
                     partition,
+                    incarnation,
                     policy,
                     firstOffset,
                     endOffset,
@@ -350,7 +353,7 @@ public final class ProduceService {
      * @param endOffset end of the partition when the flush was requested
      * @param persistedEndOffset at least endOffset
      */
-    public record Flushed(int partitionId, long endOffset, long persistedEndOffset, long epoch) {}
+    public record Flushed(PartitionSpec partition, long endOffset, long persistedEndOffset, long epoch) {}
 
     /**
      * Returns when everything that was appended to the partition before the call is on stable storage, whatever the topic's durability is.
@@ -364,11 +367,7 @@ public final class ProduceService {
         PartitionLog log = openLogs.require(partition, deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED);
         LogStatus status = log.status();
         log.syncTarget().awaitPersisted(status.endOffset(), deadline);
-        return new Flushed(
-                partition.ref().partitionId(),
-                status.endOffset(),
-                log.syncTarget().persistedEnd(),
-                status.epoch());
+        return new Flushed(partition, status.endOffset(), log.syncTarget().persistedEnd(), status.epoch());
     }
 
     public PartitionSpec requirePartition(Identifier stream, Identifier topic, long partitionId) {

@@ -49,7 +49,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A segment stays as long as a consumer that stores its offset has not read all of it; a group that claims counts in every partition. A crash
  * may bring back segments whose deletion was not recorded yet; the next round deletes them again.
- * Nothing is deleted while limits or offsets may be missing because of damage.
+ * Retention also waits for the archive, unless the disk is nearly full. Nothing is deleted while limits or offsets may be missing because of damage.
  */
 public final class RetentionService implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RetentionService.class);
@@ -64,6 +64,7 @@ public final class RetentionService implements AutoCloseable {
     private final OpenLogs openLogs;
     private final OffsetStore offsets;
     private final RecoveryReports reports;
+    private final ArchiveService archive;
     private final ServiceObserver observer;
     private final InstantSource clock;
     private final Duration interval;
@@ -83,6 +84,7 @@ public final class RetentionService implements AutoCloseable {
             OpenLogs openLogs,
             OffsetStore offsets,
             RecoveryReports reports,
+            ArchiveService archive,
             ServiceObserver observer,
             InstantSource clock,
             Duration interval) {
@@ -90,6 +92,7 @@ public final class RetentionService implements AutoCloseable {
         this.openLogs = openLogs;
         this.offsets = offsets;
         this.reports = reports;
+        this.archive = archive;
         this.observer = observer;
         this.clock = clock;
         this.interval = interval;
@@ -228,6 +231,9 @@ public final class RetentionService implements AutoCloseable {
             if (reason == Gap.Reason.RETENTION && mayWarnOfTopic(log.spec().ref())) {
                 warn(log.spec().ref(), slowest, endOffset, why);
             }
+        }
+        if (reason == Gap.Reason.RETENTION) {
+            end = Math.min(end, archive.deletableEnd(log.spec()));
         }
         List<SealedSegment> deleted = log.deleteSegments(end, reason);
         if (deleted.isEmpty()) {

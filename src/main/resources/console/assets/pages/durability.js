@@ -9,6 +9,9 @@ import {DISK, POLICIES, STATES, VERDICTS, failure, spaced} from '../words.js';
 
 const EXPLAIN_EVERY_MILLIS = 3_000;
 
+/** An archive that is further behind is not green. */
+const ARCHIVE_CLOSE_MILLIS = 60_000;
+
 export async function durabilityPage({params, signal, again}) {
   const frame = await readTopic(params, signal);
   const live = h('div', {});
@@ -51,7 +54,7 @@ function explain(explained, inCluster) {
   return card(
     'What a failure would lose right now',
     h('p', {class: 'hint'}, inCluster ? policy?.cluster : policy?.text),
-    h('ul', {class: 'failures'}, explained.failures.map(failureCard)),
+    h('ul', {class: 'failures'}, explained.failures.map((one) => (one.failure === 'device_loss' && explained.archive ? archiveCard(one, explained.archive) : failureCard(one)))),
     device && device.tone !== 'good' && h('p', {class: 'reason'}, 'Disk check: ', pill(device.text, device.tone), ` ${explained.device.doubts.map(spaced).join(', ')}. This disk may lose data after fsync.`),
   );
 }
@@ -67,6 +70,31 @@ function failureCard({failure: code, verdict, at_risk: risk}) {
     h('div', {}, h('h3', {}, name), h('p', {class: 'hint'}, what)),
     h('div', {class: 'verdict'}, nothing && verdict !== 'kept' ? pill('nothing to lose right now', 'good') : [pill(text, tone), !nothing && h('span', {class: 'hint'}, amount)]),
   );
+}
+
+function archiveCard({failure: code, verdict, at_risk: risk}, archive) {
+  const age = Number(risk.age_millis);
+  const healthy = archive.state === 'running' && archive.problems.length === 0 && age < ARCHIVE_CLOSE_MILLIS;
+  const tone = archive.protects ? (healthy ? 'good' : 'warn') : verdict === 'lost' ? 'bad' : 'warn';
+  const time = age < 120_000 ? `${(age / 1000).toFixed(1)} s` : format.duration(BigInt(age) * 1000n);
+  const loss = Number(risk.messages) === 0 ? 'nothing to lose right now' : `the last ${time}, ${format.plural(risk.messages, 'message')}`;
+  return h(
+    'li',
+    {class: `failure ${tone}`},
+    h(
+      'div',
+      {},
+      h('h3', {}, failure(code)[0]),
+      h('p', {class: 'hint'}, archive.state === 'starting' ? 'The first upload to the archive is not complete' : `Restore from the archive. ${verified(archive.last_verified)}`),
+      archive.single_writer && h('p', {class: 'hint'}, 'Its store cannot fence a second server.'),
+      archive.problems.map((problem) => h('p', {class: 'reason'}, problem)),
+    ),
+    h('div', {class: 'verdict'}, pill(archive.protects ? loss : (VERDICTS[verdict]?.text ?? verdict), tone)),
+  );
+}
+
+function verified(iso) {
+  return iso ? `Verified ${format.duration(BigInt(Math.max(0, Date.now() - Date.parse(iso))) * 1000n)} ago.` : 'Not verified yet.';
 }
 
 function partitions(frame, topic, explained, again) {
@@ -87,6 +115,7 @@ function partitions(frame, topic, explained, again) {
         ['Segments', (p) => format.count(p.segments_count), {number: true}],
         ['Newest offset', (p) => format.lastOffset(of(p)?.end_offset), {number: true}],
         ['Persisted up to', (p) => format.lastOffset(of(p)?.persisted_end_offset), {number: true}],
+        explained.archive && ['Archived up to', (p) => format.lastOffset(of(p)?.archived_end_offset), {number: true}],
         ['At risk', (p) => (of(p) ? format.plural(of(p).at_risk.messages, 'message') : '–'), {number: true}],
         frame.allows('send_messages') && ['', (p) => button('Sync now', () => flush(frame, p.id, again), {kind: 'small', 'aria-label': `Sync now: partition ${p.id}`}), {number: true}],
       ].filter(Boolean),

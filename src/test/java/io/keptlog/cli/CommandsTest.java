@@ -237,6 +237,7 @@ class CommandsTest {
                         "recovery",
                         "profile",
                         "completion",
+                        "archive",
                         "dev-cluster");
         assertThat(printed(directory, "", "topic delete shop orders --yes -o json"))
                 .isEqualToIgnoringNewLines("{\"deleted\":\"shop/orders\"}");

@@ -37,6 +37,23 @@ class DurabilityControllerTest {
         root.post(topic + "/partitions/5/flush", "").refused(404, 3007, "partition_not_found");
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"/messages", "/events", "/partitions/0/flush"})
+    void withoutAnArchiveTheDurabilityArchivedIsRefusedAndNothingIsStored(String path) {
+        String topic = root.newTopic(1);
+        root.send(
+                        "POST",
+                        topic + path,
+                        "a",
+                        "Content-Type",
+                        "application/octet-stream",
+                        "Keptlog-Durability",
+                        "archived")
+                .refused(400)
+                .has("/field", "Keptlog-Durability");
+        assertThat(root.readAll(topic, 0)).isEmpty();
+    }
+
     @Test
     void aTopicsDurabilityNamesEachFailureAndHowMuchIsAtRisk() {
         String topic = root.newTopic(1, "durability", "persisted");

@@ -11,6 +11,7 @@ import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.RecordLayout;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.http.codec.ProduceCodec;
+import io.keptlog.service.ArchiveService;
 import io.keptlog.service.EventSendService;
 import io.keptlog.service.FormatGate;
 import io.keptlog.service.ProduceService;
@@ -41,7 +42,11 @@ class FormatGateTest {
         request.setContent(new byte[] {1});
         request.addHeader("Keptlog-Key", "k");
         var response = new MockHttpServletResponse();
-        new ProduceHandler(new ProduceCodec(1_000, new BufferPool(), server.clock), server.produce, gate)
+        new ProduceHandler(
+                        new ProduceCodec(1_000, new BufferPool(), server.clock),
+                        server.produce,
+                        gate,
+                        new Confirmations(ArchiveService.NONE))
                 .serve(
                         new ResourceAccess.Topic(ServiceFixture.id(0), ServiceFixture.id(0)),
                         () -> {},
@@ -63,7 +68,7 @@ class FormatGateTest {
                 ServiceFixture.id(0),
                 ServiceFixture.id(0),
                 ProduceService.Partitioning.BALANCED,
-                new WriteOptions(true, null, null, MessageBatch.ANY_OFFSET),
+                new WriteOptions(true, null, false, null, MessageBatch.ANY_OFFSET),
                 new EventSendService.BatchSize(1, 1),
                 null);
         KeptlogException refusal =

@@ -9,6 +9,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.http.codec.ProduceCodec;
 import io.keptlog.http.edge.ErrorAdviceFixture;
+import io.keptlog.service.ArchiveService;
 import io.keptlog.service.FormatGate;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.system.harness.Client;
@@ -55,7 +56,8 @@ class IdempotentProduceTest {
             handler = new ProduceHandler(
                     new ProduceCodec(2_000_000, new BufferPool(), server.clock),
                     server.produce,
-                    new FormatGate(server.catalogStore));
+                    new FormatGate(server.catalogStore),
+                    new Confirmations(ArchiveService.NONE));
         }
 
         @PostMapping("/messages")

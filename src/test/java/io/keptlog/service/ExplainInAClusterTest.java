@@ -43,6 +43,7 @@ class ExplainInAClusterTest {
                         Optional.of(replication),
                         new DiskProbeCache(Optional.empty(), server.clock),
                         anyTopic -> List.of(),
+                        ArchiveService.NONE,
                         server.clock)
                 .explain(ServiceFixture.id(0), ServiceFixture.id(0));
     }

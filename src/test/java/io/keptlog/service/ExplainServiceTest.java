@@ -26,6 +26,7 @@ class ExplainServiceTest {
                         Optional.empty(),
                         new DiskProbeCache(Optional.empty(), server.clock),
                         anyTopic -> List.of(),
+                        ArchiveService.NONE,
                         server.clock)
                 .explain(ServiceFixture.id(0), ServiceFixture.id(0))
                 .failures()

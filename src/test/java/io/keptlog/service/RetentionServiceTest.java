@@ -12,7 +12,11 @@ import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.ServiceObserver;
 import io.keptlog.service.TopicOption.TopicSettings;
+import io.keptlog.storage.Archive;
+import io.keptlog.storage.InMemoryReports;
+import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -47,6 +51,26 @@ class RetentionServiceTest {
         server.retention.round();
         assertThat(first()).isEqualTo(4);
         assertThat(server.log(0).status().endOffset()).isEqualTo(7);
+    }
+
+    @Test
+    void retentionWaitsForTheArchiveButADeletionOnRequestDoesNot() {
+        aLogOfThreeHours(Map.of("message_expiry", "1 min"));
+        Archive behind = (Archive) Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {Archive.class}, (archive, deletableEnd, arguments) -> 3L);
+        var retention = new RetentionService(
+                server.catalogStore,
+                server.openLogs,
+                server.offsetStore,
+                new InMemoryReports(),
+                new ArchiveService(behind, Duration.ZERO),
+                ServiceObserver.NONE,
+                server.clock,
+                Duration.ofHours(1));
+        retention.round();
+        assertThat(first()).isEqualTo(2);
+        retention.deleteOldest(id(0), id(0), 0, 1);
+        assertThat(first()).isEqualTo(4);
     }
 
     @Test

@@ -67,6 +67,7 @@ public final class ServiceFixture {
             openLogs,
             offsetStore,
             new InMemoryReports(),
+            ArchiveService.NONE,
             ServiceObserver.NONE,
             clock,
             Duration.ofHours(1));

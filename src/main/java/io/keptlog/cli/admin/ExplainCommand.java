@@ -8,6 +8,7 @@ import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.Table;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -20,6 +21,9 @@ import tools.jackson.databind.JsonNode;
 public final class ExplainCommand extends ServerCommand {
     private static final Table FAILURES = new Table("FAILURE", "VERDICT", "MESSAGES", "SIZE", "OLDEST");
     private static final Table PARTITIONS = new Table("PARTITION", "STATE", "END", "PERSISTED END", "AT RISK");
+
+    private static final Table ARCHIVED_PARTITIONS =
+            new Table("PARTITION", "STATE", "END", "PERSISTED END", "ARCHIVED END", "AT RISK");
 
     @Mixin
     private final TopicName topic = new TopicName();
@@ -45,7 +49,13 @@ public final class ExplainCommand extends ServerCommand {
                 .valueStream()
                 .allMatch(one -> one.path("state").asString().equals("open"));
         System.out.println(FAILURES.text(reply.path("failures"), one -> failure(one, counted)) + "\n");
-        System.out.println(PARTITIONS.text(reply.path("partitions"), ExplainCommand::partition));
+        JsonNode archive = reply.path("archive");
+        if (archive.isObject()) {
+            System.out.println(ARCHIVED_PARTITIONS.text(reply.path("partitions"), ExplainCommand::archivedPartition));
+            printArchive(archive);
+        } else {
+            System.out.println(PARTITIONS.text(reply.path("partitions"), ExplainCommand::partition));
+        }
         JsonNode device = reply.path("device");
         if (device.isObject()) {
             String verdict = device.path("verdict").asString();
@@ -53,6 +63,26 @@ public final class ExplainCommand extends ServerCommand {
                     + (verdict.equals("plausible") ? "fsync looks plausible" : verdict + " " + device.path("doubts"))
                     + ". (Software can't prove that a disk honours fsync.)");
         }
+    }
+
+    private static void printArchive(JsonNode archive) {
+        System.out.println("\nArchive: " + archive.path("state").asString() + ". Last commit: "
+                + time(archive.path("last_commit")) + ". Last verified: " + time(archive.path("last_verified")) + ".");
+        if (archive.path("single_writer").asBoolean(false)) {
+            System.out.println(
+                    "The store has no conditional writes, so it cannot fence a second server (keptlog.archive.single-writer).");
+        }
+        archive.path("problems").forEach(problem -> System.out.println("PROBLEM: " + problem.asString()));
+    }
+
+    private static String time(JsonNode instant) {
+        return instant.isString() ? instant.asString() : "none yet";
+    }
+
+    private static List<String> archivedPartition(JsonNode partition) {
+        List<String> cells = new ArrayList<>(partition(partition));
+        cells.add(cells.size() - 1, partition.path("archived_end_offset").asString("-"));
+        return cells;
     }
 
     private static List<String> failure(JsonNode failure, boolean counted) {

@@ -9,15 +9,19 @@ import java.util.Map;
 import picocli.CommandLine.Option;
 
 /** The data directory of commands that work on files. */
-final class DataDirOption {
+public final class DataDirOption {
     @Option(
             names = "--data-dir",
             paramLabel = "DIR",
             description = "Data directory of the server. Default: KEPTLOG_DATA_DIR, else ./data.")
     Path directory = defaultDirectory(System.getenv());
 
+    public Path directory() {
+        return directory;
+    }
+
     /** Refuses root in the directory of another user, whose server could not read the files that root creates. */
-    void requireOwner() throws IOException {
+    public void requireOwner() throws IOException {
         String owner = Files.getOwner(directory.resolve("format")).getName();
         if ("root".equals(System.getProperty("user.name")) && !owner.equals("root")) {
             throw new IOException(directory + " belongs to user " + owner

@@ -103,6 +103,9 @@ public final class ProduceCommand extends ServerCommand {
     @Option(names = "--persisted", description = "Wait for fsync even if the topic does not require it.")
     private boolean persisted;
 
+    @Option(names = "--archived", description = "Wait until the messages are in the server's archive too.")
+    private boolean archived;
+
     @Option(
             names = "--retry-for",
             paramLabel = "TIME",
@@ -129,6 +132,9 @@ public final class ProduceCommand extends ServerCommand {
         ack = ack.toLowerCase(Locale.ROOT);
         if (!ack.equals("replicated") && !ack.equals("none")) {
             throw nothingSent("--ack must be replicated or none. To wait for fsync, use --persisted");
+        }
+        if (archived && ack.equals("none")) {
+            throw nothingSent("use either --archived or --ack none, not both");
         }
         if (persisted && ack.equals("none")) {
             throw nothingSent("use either --persisted or --ack none, not both");
@@ -203,8 +209,8 @@ public final class ProduceCommand extends ServerCommand {
         Map<String, String> headers = new HashMap<>();
         String plain = whole ? "application/octet-stream" : "application/x-ndjson";
         headers.put("Content-Type", userHeaders.isEmpty() ? plain : "application/json");
-        if (persisted) {
-            headers.put("Keptlog-Durability", "persisted");
+        if (persisted || archived) {
+            headers.put("Keptlog-Durability", archived ? "archived" : "persisted");
         }
         if (key != null) {
             headers.put("Keptlog-Key", key);

@@ -216,6 +216,32 @@ public final class FileCatalog implements Catalog {
         }
     }
 
+    /**
+     * Runs something quick while changes wait. Meanwhile the {@link #feed} describes exactly the given state.
+     *
+     * @throws KeptlogException SERVER_BUSY: a change is still waiting for the disk
+     */
+    public <T> T whileUnchanged(Function<CatalogState, T> action) {
+        if (!Deadline.inMillis(syncMaxMillis).tryLock(changes)) {
+            throw busy();
+        }
+        try {
+            // After a failed fsync, the journal's last change is one that nobody has seen. The archive may have it or
+            // not, as a restart may.
+            if (state != written && journal.faults().isEmpty()) {
+                throw busy();
+            }
+            return action.apply(written);
+        } finally {
+            changes.unlock();
+        }
+    }
+
+    /** For the archive. */
+    public JournalFeed feed() {
+        return journal.feed;
+    }
+
     private static KeptlogException busy() {
         return KeptlogException.retryable(
                 ErrorCode.SERVER_BUSY, "The disk is busy. Nothing was changed; retry in 1 s.", 1);

@@ -322,6 +322,11 @@ public final class FileOffsetStore implements OffsetStore {
         return journal;
     }
 
+    /** For the archive. It has the claims too. */
+    public JournalFeed feed() {
+        return journal.feed;
+    }
+
     @Override
     public List<Fault> faults() {
         return journal.faults();

@@ -74,6 +74,9 @@ public final class Journal implements SyncTarget, AutoCloseable {
 
     /** Guards all fields below. The journal's owner may hold it to decide and append in one step. */
     final ReentrantLock lock = new ReentrantLock();
+
+    final JournalFeed feed;
+
     /** The generation that takes the records; null until there is space for the first one. */
     private @Nullable JournalFile active;
     /** What recovery found, until the first generation is written. */
@@ -95,6 +98,7 @@ public final class Journal implements SyncTarget, AutoCloseable {
         this.settings = settings;
         this.environment = environment;
         this.state = state;
+        this.feed = new JournalFeed(lock, state);
         this.syncs = new SyncPool(2, environment.threads, Limits.SLOW_SYNC_MILLIS, environment.observer);
         this.groupCommit = new GroupCommit(new JournalSync(), syncs, 0);
         this.background = new ScheduledThreadPoolExecutor(2, environment.threads);
@@ -214,6 +218,7 @@ public final class Journal implements SyncTarget, AutoCloseable {
             }
             wrote(records.size());
             applied.run();
+            feed.appended(records);
             return appended;
         } finally {
             lock.unlock();

@@ -15,6 +15,7 @@ import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.PartitionLogs;
 import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
+import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.log.format.Checkpoint;
 import io.keptlog.storage.log.format.CleanShutdownFile;
 import io.keptlog.storage.log.format.PartitionDirectories;
@@ -36,6 +37,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -260,6 +262,37 @@ public final class LogManager implements PartitionLogs {
     @Override
     public Collection<PartitionLog> all() {
         return List.copyOf(logs.values());
+    }
+
+    /** The frames that were appended so far. A partition that is not open has none. */
+    public LogFiles appendedFiles(PartitionSpec spec) {
+        return files(spec, LogState::end);
+    }
+
+    /** Those of them that are on stable storage. */
+    public LogFiles syncedFiles(PartitionSpec spec) {
+        return files(spec, LogState::synced);
+    }
+
+    private LogFiles files(PartitionSpec spec, Function<LogState, Tail> upTo) {
+        SegmentedLog log = logs.get(spec.ref());
+        return log == null || log.spec().incarnation() != spec.incarnation()
+                ? new LogFiles(
+                        spec,
+                        directories.inPlace(spec.ref()),
+                        List.of(),
+                        FrameChain.beginning(spec.incarnation()),
+                        false)
+                : LogFiles.of(log.state(), environment.dataDir(), upTo.apply(log.state()));
+    }
+
+    /** The bytes that the open logs have taken since the start. */
+    public long appendedBytes() {
+        long bytes = 0;
+        for (SegmentedLog log : logs.values()) {
+            bytes += log.state().end().bytes();
+        }
+        return bytes;
     }
 
     @Override

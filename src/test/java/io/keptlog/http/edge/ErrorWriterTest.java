@@ -57,7 +57,7 @@ class ErrorWriterTest {
             503: 57 transient_not_committed, 58 transient_not_accepted, 503 server_busy, 503 not_primary, 503 partition_fenced
             503: 90 deferred_poll_capacity_exceeded
             503: 503 catalog_fenced, 503 offsets_fenced, 503 shutting_down, 503 quorum_unavailable
-            504: 504 produce_timeout, 504 offset_write_timeout, 504 partition_read_timeout
+            504: 504 produce_timeout, 504 offset_write_timeout, 504 partition_read_timeout, 504 archive_timeout
             507: 507 no_space
             """;
 

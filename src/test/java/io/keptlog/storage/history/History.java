@@ -17,6 +17,7 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One machine from its first start on: some lives of the process, each of which ends by a kill, a power cut or in order, with faults of the
@@ -36,12 +37,18 @@ final class History {
     private final boolean syncsWait;
 
     private final Model model = new Model();
+
+    /** One history in ten has an archive. */
+    private final @Nullable ArchiveModel archive;
+
+    private boolean lastLife;
     private SimulatedFiles machine;
     private long nanos = 1;
 
     History(long seed) {
         this.random = new Random(seed);
         this.syncsWait = seed % 5 == 0;
+        this.archive = seed % 10 == 4 ? new ArchiveModel(seed) : null;
         this.machine = new SimulatedFiles(
                 random.nextLong(),
                 random.nextInt(3) == 0 ? SimulatedFiles.Options.EXT4_LIKE : SimulatedFiles.Options.HARSH);
@@ -53,6 +60,7 @@ final class History {
         for (int life = 0; life < lives && !model.dishonest; life++) {
             live(Faults.random(random, life == 0));
         }
+        lastLife = true;
         live(Faults.none(random));
         return nanos;
     }
@@ -102,9 +110,9 @@ final class History {
         boolean first = model.checks == 0;
         machine.stopAfter(faults.killedAfter);
         boolean disturbed = disturbStart(faults, first);
+        InstantSource clock = () -> Instant.ofEpochSecond(1_800_000_000L).plusNanos(process.nanos());
         StoreNode node;
         try {
-            InstantSource clock = () -> Instant.ofEpochSecond(1_800_000_000L).plusNanos(process.nanos());
             int flushAgeMillis = clients.nextBoolean() ? 1_000 : 60_000;
             // With few threads, syncs wait for each other.
             var settings =
@@ -121,6 +129,9 @@ final class History {
         if (model.readFailed || model.dishonest) {
             return;
         }
+        if (archive != null && lastLife) {
+            archive.check(process, node, clock);
+        }
         List<Client> all = new ArrayList<>();
         for (int i = 0; i < Model.CLIENTS; i++) {
             all.add(new Client(i, node, model, faults, new Random(clients.nextLong())));
@@ -129,6 +140,9 @@ final class History {
             all.getFirst().control().setUp();
         }
         disturb(faults, clients);
+        if (archive != null && !lastLife) {
+            archive.start(process, node, clock, faults);
+        }
         work(process, node, faults, all);
         if (faults.full) {
             spaceReturns(node, faults, all.getFirst());

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive;
+
+import io.keptlog.archive.commit.Committer;
+import io.keptlog.archive.store.ArchiveUrl;
+import java.time.Duration;
+
+/**
+ * @param interval between commits
+ * @param keep how far back a restore can go
+ * @param uploadBytesPerSecond 0 for no limit
+ * @param verifyBytesPerSecond 0 turns the background verification off
+ * @param singleWriter whether a store without conditional writes is accepted
+ */
+public record ArchiveSettings(
+        ArchiveUrl url,
+        Duration interval,
+        Duration keep,
+        long uploadBytesPerSecond,
+        long verifyBytesPerSecond,
+        Duration verifyEvery,
+        boolean singleWriter) {
+    private static final int OBJECT_MIN_BYTES = 256 << 10;
+    private static final int SECONDS_PER_OBJECT = 2;
+
+    /** The limit applies between objects, and a commit waits for the object that is being repacked. So a low limit gets small objects. */
+    Committer.Settings forCommits() {
+        long bytes = uploadBytesPerSecond == 0
+                ? Committer.OBJECT_BYTES
+                : SECONDS_PER_OBJECT * Math.min(uploadBytesPerSecond, Committer.OBJECT_BYTES);
+        return new Committer.Settings(keep, singleWriter, Math.clamp(bytes, OBJECT_MIN_BYTES, Committer.OBJECT_BYTES));
+    }
+}

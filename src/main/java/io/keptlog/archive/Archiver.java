@@ -1,0 +1,338 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive;
+
+import com.google.common.base.Suppliers;
+import io.keptlog.archive.commit.Committer;
+import io.keptlog.archive.commit.RefusedException;
+import io.keptlog.archive.commit.Source;
+import io.keptlog.archive.format.ArchiveMarker;
+import io.keptlog.archive.format.ArchivedLog;
+import io.keptlog.archive.format.Manifest;
+import io.keptlog.archive.store.ObjectStore;
+import io.keptlog.domain.ArchiveStatus;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability.AtRisk;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.storage.Archive;
+import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.log.LogManager;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Archives a running server, on a thread of its own: decides when to commit, wakes the writers that wait for it, and says how far behind the archive
+ * is. Neither the start nor a write waits for the store, unless the write asks to.
+ */
+public final class Archiver implements Archive, AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(Archiver.class);
+
+    /** So much starts a commit before the interval is over. */
+    private static final long COMMIT_BYTES = 8 << 20;
+
+    /** Waiting writers start at most one commit in this time. */
+    private static final Duration WAITERS_EVERY = Duration.ofSeconds(1);
+
+    private static final Duration LOOK_EVERY = Duration.ofMillis(50);
+    private static final Duration LAST_COMMIT_WAIT = Duration.ofSeconds(2);
+    private static final Duration WARN_EVERY = Duration.ofMinutes(1);
+    private static final Duration COUNT_EVERY = Duration.ofMillis(500);
+    private static final int HOLES_SHOWN_MAX = 10;
+
+    /** Below this share of free space, retention no longer waits for the archive. */
+    private static final double FREE_SHARE_MIN = 0.1;
+
+    private final ArchiveSettings settings;
+    private final Source source;
+    private final LogManager logs;
+    private final long diskBytes;
+    private final InstantSource clock;
+    private final Backlog backlog;
+    private final Supplier<Totals> totals;
+    private final Thread thread = Thread.ofPlatform().daemon().name("archive").unstarted(this::run);
+
+    /** Ends the waits of writers and the housekeeping. */
+    private final CountDownLatch stopping = new CountDownLatch(1);
+
+    /** Asks for the last commit. */
+    private final CountDownLatch closing = new CountDownLatch(1);
+
+    /** Ends uploads. */
+    private final CountDownLatch closed = new CountDownLatch(1);
+
+    private final ReentrantLock lock = new ReentrantLock();
+    private final Condition changed = lock.newCondition();
+    private final AtomicInteger waiters = new AtomicInteger();
+
+    private volatile @Nullable Committer committer;
+    private volatile @Nullable Housekeeper housekeeper;
+    private volatile @Nullable String failure;
+    private volatile boolean refused;
+    private volatile boolean sameDevice;
+
+    /** Only the thread uses these. */
+    private @Nullable ObjectStore store;
+
+    private Deadline quietUntil = Deadline.inNanos(0);
+
+    private record Totals(AtRisk behind, List<Manifest.Hole> holes) {}
+
+    /** @param diskBytes size of the data directory's file system */
+    public Archiver(ArchiveSettings settings, Source source, LogManager logs, long diskBytes, InstantSource clock) {
+        this.settings = settings;
+        this.source = source;
+        this.logs = logs;
+        this.diskBytes = diskBytes;
+        this.clock = clock;
+        this.backlog = new Backlog(logs, source.files(), clock);
+        this.totals = Suppliers.memoizeWithExpiration(
+                () -> new Totals(backlog.ofAll(confirmed()), backlog.holes(confirmed())), COUNT_EVERY);
+    }
+
+    public void start() {
+        thread.start();
+    }
+
+    private void run() {
+        for (boolean last = false; !last && !refused; ) {
+            last = closing.getCount() == 0;
+            BooleanSupplier due = nextCommit();
+            attempt(() -> round(due));
+            while (!refused && !due.getAsBoolean()) {
+                boolean unused = Deadline.in(LOOK_EVERY).await(closing);
+            }
+        }
+        attempt(this::release);
+    }
+
+    /** Call when a commit begins. */
+    private BooleanSupplier nextCommit() {
+        Deadline regular = Deadline.in(settings.interval());
+        Deadline forWaiters = Deadline.in(WAITERS_EVERY);
+        long bytes = logs.appendedBytes();
+        return () -> closing.getCount() == 0
+                || regular.passed()
+                || (waiters.get() > 0 && forWaiters.passed())
+                || (failure == null && Math.abs(logs.appendedBytes() - bytes) >= COMMIT_BYTES);
+    }
+
+    private interface Step {
+        void run() throws IOException;
+    }
+
+    private void attempt(Step step) {
+        try {
+            step.run();
+        } catch (RefusedException e) {
+            failure = e.getMessage();
+            refused = true;
+            stopping.countDown();
+            LOG.error("Nothing is archived. {}", e.getMessage());
+        } catch (IOException | KeptlogException e) {
+            failed(String.valueOf(e.getMessage()), null);
+        } catch (RuntimeException | Error e) {
+            // Also after a lack of memory: an archive must not stop silently.
+            failed("Archiving failed unexpectedly: " + e, e);
+        }
+        wakeWaiters();
+    }
+
+    private void failed(String reason, @Nullable Throwable unexpected) {
+        failure = reason;
+        if (quietUntil.passed()) {
+            quietUntil = Deadline.in(WARN_EVERY);
+            LOG.warn("The archive is falling behind, and the server keeps trying. {}", reason, unexpected);
+        }
+    }
+
+    private void round(BooleanSupplier commitDue) throws IOException {
+        ObjectStore place = store == null ? settings.url().open() : store;
+        store = place;
+        Committer open = committer == null
+                ? new Committer(
+                        place, source, settings.forCommits(), new Pace(settings.uploadBytesPerSecond(), closed), clock)
+                : committer;
+        committer = open;
+        if (housekeeper == null) {
+            var unused = ArchiveMarker.read(place);
+            sameDevice = isOnSameDevice(place);
+        }
+        open.commit();
+        wakeWaiters();
+        // At least one step after each commit, so that repacking also gets on under load.
+        boolean more = closing.getCount() > 0 && open.repack();
+        if (failure != null || housekeeper == null) {
+            LOG.info(
+                    "The archive is up to date: commit={}",
+                    Objects.requireNonNull(open.confirmed()).number());
+        }
+        failure = null;
+        if (housekeeper == null) {
+            var started = new Housekeeper(open, settings, clock, stopping);
+            housekeeper = started;
+            started.start();
+        }
+        while (more && !commitDue.getAsBoolean()) {
+            more = open.repack();
+        }
+    }
+
+    private boolean isOnSameDevice(ObjectStore place) {
+        try {
+            return place.sharesDeviceWith(source.dataDir());
+        } catch (IOException e) {
+            LOG.warn("The archive's device is unknown, so it counts as that of the data directory: {}", e.toString());
+            return true;
+        }
+    }
+
+    private void release() throws IOException {
+        if (store != null) {
+            store.close();
+        }
+        if (committer != null) {
+            committer.close();
+        }
+    }
+
+    private void wakeWaiters() {
+        lock.lock();
+        try {
+            changed.signalAll();
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    private Committer.@Nullable Confirmed confirmed() {
+        Committer open = committer;
+        return open == null || refused ? null : open.confirmed();
+    }
+
+    @Override
+    public long archivedEnd(PartitionRef ref, long incarnation) {
+        ArchivedLog log = Backlog.archived(confirmed(), ref, incarnation);
+        return log == null ? 0 : log.endOffset();
+    }
+
+    @Override
+    public boolean await(PartitionRef ref, long incarnation, long fromOffset, long endOffset, Deadline deadline) {
+        waiters.incrementAndGet();
+        lock.lock();
+        try {
+            boolean unused = deadline.await(
+                    changed,
+                    () -> archivedEnd(ref, incarnation) >= endOffset
+                            || stopping.getCount() == 0
+                            || isGone(ref, incarnation));
+        } finally {
+            lock.unlock();
+            waiters.decrementAndGet();
+        }
+        ArchivedLog log = Backlog.archived(confirmed(), ref, incarnation);
+        return endOffset == 0 || (log != null && log.endOffset() >= endOffset && !isInHole(ref, fromOffset, endOffset));
+    }
+
+    private boolean isInHole(PartitionRef ref, long fromOffset, long endOffset) {
+        Committer.Confirmed now = confirmed();
+        return now != null
+                && now.summary().holes().stream()
+                        .anyMatch(hole -> hole.ref().equals(ref)
+                                && hole.fromOffset() < endOffset
+                                && fromOffset < hole.toOffset());
+    }
+
+    private boolean isGone(PartitionRef ref, long incarnation) {
+        PartitionLog log = logs.find(ref);
+        return log == null || log.spec().incarnation() != incarnation;
+    }
+
+    @Override
+    public AtRisk behind(PartitionLog log) {
+        return backlog.of(log, confirmed());
+    }
+
+    @Override
+    public long deletableEnd(PartitionSpec partition) {
+        return refused || isDiskNearlyFull() ? Long.MAX_VALUE : archivedEnd(partition.ref(), partition.incarnation());
+    }
+
+    private boolean isDiskNearlyFull() {
+        try {
+            return (double) source.files().usableBytes(source.dataDir()) < FREE_SHARE_MIN * (double) diskBytes;
+        } catch (IOException e) {
+            LOG.warn("The free space of the disk is unknown, so retention waits for the archive: {}", e.getMessage());
+            return false;
+        }
+    }
+
+    @Override
+    public ArchiveStatus status() {
+        Committer open = committer;
+        Housekeeper chores = housekeeper;
+        Committer.Confirmed now = confirmed();
+        Totals counted = totals.get();
+        String failed = failure;
+        List<String> problems = new ArrayList<>(Stream.ofNullable(failed).toList());
+        int damaged = open == null ? 0 : open.damagedObjects();
+        if (damaged > 0) {
+            problems.add("Objects of the archive are missing or damaged (" + damaged
+                    + "). The server is uploading their content again.");
+        }
+        if (sameDevice) {
+            problems.add("The archive is on the same device as the data directory, and would be lost with it.");
+        }
+        problems.addAll(open == null ? List.of() : open.problems());
+        problems.addAll(chores == null ? List.of() : chores.problems());
+        counted.holes.stream().limit(HOLES_SHOWN_MAX).forEach(hole -> problems.add(hole.text()));
+        long verified = open == null ? 0 : open.verifiedMillis();
+        ArchiveStatus.State state = refused
+                ? ArchiveStatus.State.REFUSED
+                : failed != null
+                        ? ArchiveStatus.State.FAILING
+                        : now == null ? ArchiveStatus.State.STARTING : ArchiveStatus.State.RUNNING;
+        return new ArchiveStatus(
+                state,
+                counted.behind,
+                now == null ? null : Instant.ofEpochMilli(now.summary().momentMillis()),
+                verified == 0 ? null : Instant.ofEpochMilli(verified),
+                sameDevice,
+                open != null && open.isUnfenced(),
+                damaged,
+                counted.holes.size(),
+                problems);
+    }
+
+    /** The first step of a stop: writers that wait for the archive get their answer, so that the web server can finish. */
+    public void endWaits() {
+        stopping.countDown();
+        wakeWaiters();
+    }
+
+    /** Makes a last commit if the store is quick enough. Call while the logs are open. */
+    @Override
+    public void close() {
+        endWaits();
+        closing.countDown();
+        if (thread.isAlive() && !Deadline.in(LAST_COMMIT_WAIT).join(thread)) {
+            LOG.warn("The archive did not take the last commit in time; the next start catches up");
+        }
+        closed.countDown();
+    }
+}

@@ -1,0 +1,320 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.commit;
+
+import io.keptlog.archive.format.ArchiveMarker;
+import io.keptlog.archive.format.ArchivedLog;
+import io.keptlog.archive.format.Commit;
+import io.keptlog.archive.format.Commits;
+import io.keptlog.archive.format.DamagedArchiveException;
+import io.keptlog.archive.format.DataObject;
+import io.keptlog.archive.format.JournalCopy;
+import io.keptlog.archive.format.Manifest;
+import io.keptlog.archive.store.ObjectStore;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.storage.log.LogFiles;
+import java.io.Closeable;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Copies a source to an archive, one consistent moment at a time. Any call may fail at any point and can be repeated: nothing counts before the
+ * store has confirmed a commit. One thread calls {@link #commit} and {@link #repack}; another may verify and clean, and any may look.
+ */
+public final class Committer implements Closeable {
+    /** Frames in one object. The manifest has an entry for each, and an upload holds one in memory. */
+    public static final int OBJECT_BYTES = 16 << 20;
+
+    private static final int PACKS_PER_OBJECT_MAX = 4;
+    private static final int MOMENTS_MAX = 5;
+    private static final int PROBLEMS_MAX = 20;
+    private static final Duration CHECK_EVERY = Duration.ofMinutes(10);
+
+    private static final Logger LOG = LoggerFactory.getLogger(Committer.class);
+
+    /** @param singleWriter whether a store without conditional writes is accepted */
+    public record Settings(Duration keep, boolean singleWriter, int objectBytes) {}
+
+    /**
+     * What is known to be in the archive.
+     *
+     * @param number of the commit
+     * @param logs only those that are known to have the same bytes as the local ones
+     */
+    public record Confirmed(long number, Manifest.Summary summary, Map<PartitionRef, ArchivedLog> logs) {}
+
+    private record Session(Lineage lineage, Draft draft, Reconciler reconciler, Uploader uploader, Repacker repacker) {}
+
+    private final ObjectStore store;
+    private final Source source;
+    private final Settings settings;
+    private final Throttle throttle;
+    private final InstantSource clock;
+
+    /** Keys of objects and commits that the newest state needs, and that were found damaged. */
+    private final Set<String> damaged = ConcurrentHashMap.newKeySet();
+
+    private volatile @Nullable Session session;
+    private volatile @Nullable Confirmed confirmed;
+    private volatile List<String> problems = List.of();
+    private volatile boolean unfenced;
+    private long checkedMillis;
+
+    public Committer(ObjectStore store, Source source, Settings settings, Throttle throttle, InstantSource clock) {
+        this.store = store;
+        this.source = source;
+        this.settings = settings;
+        this.throttle = throttle;
+        this.clock = clock;
+    }
+
+    private Session open() throws IOException {
+        Session open = session;
+        if (open != null) {
+            return open;
+        }
+        Lineage lineage = Lineage.open(store, source.files(), source.dataDir());
+        unfenced = !lineage.isConditional();
+        if (unfenced && !settings.singleWriter) {
+            lineage.close();
+            throw new IOException(
+                    "The store does not keep conditional writes, so it cannot stop a second server from spoiling the archive."
+                            + " If only one ever writes there, set keptlog.archive.single-writer=true (for a backup: --single-writer).");
+        }
+        Manifest committed = manifest(lineage);
+        var draft = new Draft(committed, store, throttle, lineage::nextNumber);
+        var builder = new ObjectBuilder(source, settings.objectBytes);
+        open = new Session(
+                lineage,
+                draft,
+                new Reconciler(source, draft, committed.summary().holes(), settings.keep),
+                new Uploader(source, draft, builder, settings.objectBytes / PACKS_PER_OBJECT_MAX),
+                new Repacker(draft, builder));
+        checkedMillis = clock.millis();
+        session = open;
+        return open;
+    }
+
+    private static Manifest manifest(Lineage lineage) {
+        Commits.State head = lineage.head();
+        return head == null ? Manifest.EMPTY : head.manifest();
+    }
+
+    /**
+     * Takes a moment, uploads what it adds, and commits it. Sends no request when nothing has changed.
+     *
+     * @throws RefusedException the archive is not this data directory's
+     */
+    public void commit() throws IOException {
+        for (int tries = 1; ; tries++) {
+            try {
+                commit(open());
+                return;
+            } catch (Source.MomentPassedException e) {
+                if (tries == MOMENTS_MAX) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    private void commit(Session open) throws IOException {
+        confirm(open);
+        Source.Moment moment = source.capture();
+        List<String> found = new ArrayList<>();
+        List<LogFiles> logs = open.reconciler.reconcile(moment, open.lineage.head() != null, found);
+        publish(open);
+        List<String> incomplete = new ArrayList<>(moment.incomplete());
+        open.uploader.upload(logs, moment.millis(), incomplete);
+
+        Manifest before = manifest(open.lineage);
+        // Newer offsets could acknowledge a job whose result is among the messages that are missing.
+        JournalCopy offsets = incomplete.isEmpty() ? moment.offsets() : before.offsets();
+        if (!incomplete.isEmpty()) {
+            found.addFirst(
+                    "Consumer offsets and claims are older than the messages, because a partition cannot be archived to its end.");
+            found.addAll(incomplete);
+        }
+        var summary = new Manifest.Summary(
+                moment.millis(),
+                moment.epoch(),
+                open.reconciler.holes(),
+                found.stream().limit(PROBLEMS_MAX).toList());
+        problems = Stream.concat(found.stream(), open.repacker.problems().stream())
+                .limit(PROBLEMS_MAX)
+                .toList();
+        Manifest after = open.draft.manifest(summary, moment.catalog(), offsets);
+        boolean brokenChain = damaged.stream().anyMatch(key -> key.startsWith(Commit.PREFIX));
+        if (brokenChain || open.lineage.needsFullManifest(moment.millis()) || differ(before, after)) {
+            requireStillThere(open);
+            open.lineage.begin(after, brokenChain);
+            confirm(open);
+        }
+        publish(open);
+    }
+
+    private static boolean differ(Manifest before, Manifest after) {
+        Manifest.Summary was = before.summary();
+        var sameMoment =
+                new Manifest.Summary(after.summary().momentMillis(), was.epoch(), was.holes(), was.incomplete());
+        return !after.equals(
+                new Manifest(sameMoment, before.logs(), before.mixed(), before.catalog(), before.offsets()));
+    }
+
+    private void requireStillThere(Session open) throws IOException {
+        long now = clock.millis();
+        if (Math.abs(now - checkedMillis) >= CHECK_EVERY.toMillis()) {
+            if (!open.lineage.isStillThere()) {
+                throw reopen("The archive no longer has its newest commit.");
+            }
+            checkedMillis = now;
+        }
+    }
+
+    private void confirm(Session open) throws IOException {
+        if (!open.lineage.confirm()) {
+            throw reopen("A commit from before the restart has arrived late.");
+        }
+    }
+
+    private Source.MomentPassedException reopen(String why) throws IOException {
+        LOG.warn("{} The archive is read again.", why);
+        confirmed = null;
+        close();
+        return new Source.MomentPassedException(why);
+    }
+
+    private void publish(Session open) {
+        Commits.State head = open.lineage.head();
+        if (head == null) {
+            return;
+        }
+        Map<PartitionRef, ArchivedLog> logs = new HashMap<>(head.manifest().logs());
+        logs.values().removeIf(log -> !open.draft.matches(log));
+        confirmed = new Confirmed(head.header().number(), head.manifest().summary(), logs);
+        if (!damaged.isEmpty()) {
+            Set<String> needed = head.manifest().objects().map(DataObject::key).collect(Collectors.toSet());
+            String base = Commit.key(head.header().base());
+            damaged.removeIf(key -> key.startsWith(Commit.PREFIX) ? key.compareTo(base) < 0 : !needed.contains(key));
+        }
+    }
+
+    /**
+     * Does one step of repacking, which the next commit records.
+     *
+     * @return whether there may be more to do
+     */
+    public boolean repack() throws IOException {
+        Session open = session;
+        if (open == null) {
+            return false;
+        }
+        confirm(open);
+        return open.repacker.step(damaged, clock.millis());
+    }
+
+    /** @return whether anything was due */
+    public boolean repackAll() throws IOException {
+        boolean any = false;
+        while (repack()) {
+            any = true;
+        }
+        return any;
+    }
+
+    /** @return the number of objects that were deleted */
+    public long clean(Throttle pace) throws IOException {
+        Session open = session;
+        return open == null ? 0 : new Cleaner(store, pace).clean(open.lineage, clock.instant(), settings.keep);
+    }
+
+    /**
+     * Reads back everything that the newest state needs. What is missing or damaged is uploaded again by the next repacking and commit.
+     *
+     * @return whether all was intact
+     */
+    public boolean verify(Throttle pace) throws IOException {
+        Session open = session;
+        Commits.State head = open == null ? null : open.lineage.head();
+        if (open == null || head == null) {
+            return false;
+        }
+        var unused = ArchiveMarker.read(store);
+        boolean intact = true;
+        try {
+            var unusedState = new Commits(store).state(head.header().number());
+        } catch (DamagedArchiveException e) {
+            intact = noteDamage(Commit.key(head.header().number()), e);
+        }
+        for (DataObject object : head.manifest().objects().toList()) {
+            pace.before(object.sizeBytes());
+            try {
+                object.verify(store, piece -> {});
+            } catch (DamagedArchiveException e) {
+                // A long pass can outlast the object.
+                intact &= manifest(open.lineage).objects().noneMatch(object::equals) || noteDamage(object.key(), e);
+            }
+        }
+        if (intact) {
+            open.lineage.noteVerified(clock.millis());
+        }
+        return intact;
+    }
+
+    /** @return false */
+    private boolean noteDamage(String key, DamagedArchiveException e) {
+        LOG.error("{} It is uploaded again from the local disk.", e.getMessage());
+        damaged.add(key);
+        return false;
+    }
+
+    /** Null before the archive has been read and has a commit. */
+    public @Nullable Confirmed confirmed() {
+        return confirmed;
+    }
+
+    /** Whether the archive has been read, so that {@link #confirmed} says all there is. */
+    public boolean isOpen() {
+        return session != null;
+    }
+
+    /** Partitions that are not archived as they should be, one sentence each. */
+    public List<String> problems() {
+        return problems;
+    }
+
+    public int damagedObjects() {
+        return damaged.size();
+    }
+
+    /** Whether the store was found to have no conditional writes. */
+    public boolean isUnfenced() {
+        return unfenced;
+    }
+
+    /** Unix time, or 0. */
+    public long verifiedMillis() {
+        Session open = session;
+        return open == null ? 0 : open.lineage.verifiedMillis();
+    }
+
+    @Override
+    public void close() throws IOException {
+        Session open = session;
+        session = null;
+        if (open != null) {
+            open.lineage.close();
+        }
+    }
+}

@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.commit;
+
+import io.keptlog.archive.format.ArchiveMarker;
+import io.keptlog.archive.format.Commit;
+import io.keptlog.archive.format.Commits;
+import io.keptlog.archive.format.DamagedArchiveException;
+import io.keptlog.archive.format.LineageFile;
+import io.keptlog.archive.format.Manifest;
+import io.keptlog.archive.format.ManifestChange;
+import io.keptlog.archive.store.ObjectStore;
+import io.keptlog.storage.file.FileLayer;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A data directory's right to continue an archive, and the chain of commits that it writes. One thread commits; any thread may look.
+ *
+ * <p>A commit whose outcome is unknown is sent again, unchanged, before any other.
+ */
+final class Lineage implements Closeable {
+    private static final Logger LOG = LoggerFactory.getLogger(Lineage.class);
+
+    private static final Duration FULL_MANIFEST_EVERY = Duration.ofHours(1);
+
+    /** Limits what a restore has to read when commits follow each other quickly. */
+    private static final int CHANGES_PER_MANIFEST_MAX = 3_600;
+
+    private final ObjectStore store;
+    private final Commits commits;
+    private final ArchiveMarker marker;
+    private final LineageFile file;
+    private final Closeable lock;
+    private final CommitSender sender;
+    private final String id;
+
+    private volatile LineageFile.@Nullable Content noted;
+
+    /** Null when the archive has no commit to build on. */
+    private volatile Commits.@Nullable State head;
+
+    private long next = 1;
+    private @Nullable Unconfirmed unconfirmed;
+
+    private record Unconfirmed(Commits.State state, byte[] bytes) {}
+
+    /** @throws RefusedException nothing was written to the archive */
+    static Lineage open(ObjectStore store, FileLayer files, Path dataDir) throws IOException {
+        ArchiveMarker marker = ArchiveMarker.read(store);
+        var file = new LineageFile(files, dataDir, marker);
+        Closeable lock = files.lock(file.lockPath());
+        if (lock == null) {
+            throw new IOException(
+                    "Another process is copying this data directory to this archive: its server, or a backup.");
+        }
+        try {
+            return new Lineage(store, marker, file, lock);
+        } catch (IOException | RuntimeException | Error e) {
+            lock.close();
+            throw e;
+        }
+    }
+
+    private Lineage(ObjectStore store, ArchiveMarker marker, LineageFile file, Closeable lock) throws IOException {
+        this.store = store;
+        this.commits = new Commits(store);
+        this.marker = marker;
+        this.file = file;
+        this.lock = lock;
+        LineageFile.Content content = file.read();
+        if (content != null) {
+            findHead(content);
+        } else if (commits.span().newest() > 0) {
+            throw new RefusedException(
+                    "The archive belongs to another data directory. After a restore without --take-over, that is intended.");
+        }
+        this.noted = content;
+        this.id = content == null ? ArchiveMarker.randomId() : content.lineage();
+        this.sender = CommitSender.probe(store, marker);
+    }
+
+    private void findHead(LineageFile.Content own) throws IOException {
+        long sent = own.sent();
+        if (commits.exists(sent + 1)) {
+            throw overtaken(sent + 1, own.lineage());
+        }
+        Commits.Stored last = commits.readIfIntact(sent);
+        if (last != null && !own.isOwn(last.hash())) {
+            throw overtaken(sent, own.lineage());
+        }
+        next = last != null || commits.exists(sent) ? sent + 1 : sent;
+        if (last == null) {
+            // The commit may have been cleaned up by another owner, long after it.
+            Commits.Span span = commits.span();
+            Commits.Stored newest = commits.readableUpTo(span.oldest(), span.newest());
+            if (span.newest() >= next
+                    || (newest != null && !newest.header().lineage().equals(own.lineage()))) {
+                throw overtaken(span.newest(), own.lineage());
+            }
+        }
+        try {
+            head = next == 1 ? null : commits.state(next - 1);
+        } catch (DamagedArchiveException e) {
+            LOG.error(
+                    "The newest state of the archive cannot be read, so everything is uploaded again. {}",
+                    e.getMessage());
+        }
+    }
+
+    private RefusedException overtaken(long number, String own) throws IOException {
+        Commits.Stored other = commits.readIfIntact(number);
+        return new RefusedException(
+                other != null && other.header().lineage().equals(own)
+                        ? "Commit " + number
+                                + " of the archive comes from another copy of this data directory, and this one is older."
+                        : "Another data directory has taken the archive over (commit " + number + ").");
+    }
+
+    boolean isConditional() {
+        return sender.isConditional();
+    }
+
+    Commits.@Nullable State head() {
+        return head;
+    }
+
+    long nextNumber() {
+        return next;
+    }
+
+    /** Whether this is still the same archive, and still has the head. If not, its next number may be free although another owner has long passed it. */
+    boolean isStillThere() throws IOException {
+        return ArchiveMarker.read(store).equals(marker) && (head == null || commits.exists(next - 1));
+    }
+
+    /** Whether no other writer has added to these commits. */
+    boolean owns(Commits.Span span) throws IOException {
+        Commits.State known = head;
+        LineageFile.Content own = noted;
+        return known != null
+                && own != null
+                && span.newest() >= known.header().number()
+                && span.newest() <= own.sent()
+                && commits.read(span.newest()).header().lineage().equals(id);
+    }
+
+    /** Whether a commit is due even if nothing has changed. */
+    boolean needsFullManifest(long nowMillis) {
+        Commits.State known = head;
+        return known == null || (!known.header().hasFullManifest() && isOld(known.header(), nowMillis));
+    }
+
+    private static boolean isOld(Commit.Header header, long nowMillis) {
+        return Math.abs(nowMillis - header.baseTimeMillis()) >= FULL_MANIFEST_EVERY.toMillis()
+                || header.number() - header.base() >= CHANGES_PER_MANIFEST_MAX;
+    }
+
+    /** Notes the next commit on the local disk; {@link #confirm} sends it. */
+    void begin(Manifest manifest, boolean full) throws IOException {
+        Commits.State before = head;
+        long time = manifest.summary().momentMillis();
+        String previous = before == null ? "" : before.hash();
+        long start = before == null ? next : before.header().lineageStart();
+        Commit commit = before == null || full || isOld(before.header(), time)
+                ? new Commit(
+                        new Commit.Header(next, previous, time, next, time, id, start),
+                        ManifestChange.between(Manifest.EMPTY, manifest))
+                : new Commit(
+                        new Commit.Header(
+                                next,
+                                previous,
+                                time,
+                                before.header().base(),
+                                before.header().baseTimeMillis(),
+                                id,
+                                start),
+                        ManifestChange.between(before.manifest(), manifest));
+        byte[] bytes = commit.encode();
+        String hash = Commit.hash(bytes);
+        noteSent(hash);
+        unconfirmed = new Unconfirmed(new Commits.State(commit.header(), hash, manifest), bytes);
+    }
+
+    private synchronized void noteSent(String hash) throws IOException {
+        LineageFile.Content before = noted;
+        note(new LineageFile.Content(
+                id, next, hash, before != null && before.sent() == next ? before.hash() : hash, verifiedMillis()));
+    }
+
+    synchronized void noteVerified(long millis) throws IOException {
+        LineageFile.Content before = Objects.requireNonNull(noted);
+        note(new LineageFile.Content(id, before.sent(), before.hash(), before.earlierHash(), millis));
+    }
+
+    private void note(LineageFile.Content content) throws IOException {
+        try {
+            file.write(content);
+        } catch (IOException e) {
+            throw new IOException("The data directory cannot record its place in the archive.", e);
+        }
+        noted = content;
+    }
+
+    long verifiedMillis() {
+        LineageFile.Content own = noted;
+        return own == null ? 0 : own.verifiedMillis();
+    }
+
+    /**
+     * Sends the commit that was begun, if there is one.
+     *
+     * @return false when a commit that this directory sent before a restart has arrived instead: open the lineage again
+     */
+    boolean confirm() throws IOException {
+        Unconfirmed commit = unconfirmed;
+        if (commit == null) {
+            return true;
+        }
+        byte[] stored = sender.send(next, commit.bytes);
+        if (!Arrays.equals(stored, commit.bytes)) {
+            if (Objects.requireNonNull(noted).isOwn(Commit.hash(stored))) {
+                return false;
+            }
+            // Bytes that were garbled on their way here prove no other writer.
+            var unused = Commit.decode(next, stored);
+            throw overtaken(next, id);
+        }
+        head = commit.state;
+        next++;
+        unconfirmed = null;
+        return true;
+    }
+
+    @Override
+    public void close() throws IOException {
+        lock.close();
+    }
+}

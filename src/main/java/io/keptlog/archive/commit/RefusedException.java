@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.commit;
+
+import java.io.IOException;
+
+/** The archive is not this data directory's. Trying again does not help. */
+public final class RefusedException extends IOException {
+    RefusedException(String reason) {
+        super(
+                reason
+                        + " This data directory neither writes nor deletes there. To archive it, give it a new, empty archive.");
+    }
+}

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.commit;
+
+import io.keptlog.archive.format.ArchivedLog;
+import io.keptlog.archive.format.ArchivedLog.Extent;
+import io.keptlog.archive.format.ArchivedLog.Pack;
+import io.keptlog.archive.format.DataObject;
+import io.keptlog.archive.format.Manifest;
+import io.keptlog.storage.frame.FrameChain;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Uploads frames again, from the local disk and by partition: those in mixed objects, which would never expire while one partition needs them, and
+ * those in objects that were found damaged. The old objects stay in the manifest until the new ones are there. For one thread.
+ */
+final class Repacker {
+    /** Leaves four hours for the work. */
+    private static final Duration MIXED_FOR = Duration.ofHours(20);
+
+    /** More would make the manifest large, so the oldest are repacked early. */
+    private static final int MIXED_OBJECTS_MAX = 40_000;
+
+    private static final Duration RETRY_AFTER = Duration.ofHours(1);
+
+    private final Draft draft;
+    private final ObjectBuilder builder;
+
+    /** Partitions whose local frames cannot be read, by copy. They keep their old objects. */
+    private final Map<Long, Failure> failures = new HashMap<>();
+
+    private record Failure(long atMillis, String text) {}
+
+    Repacker(Draft draft, ObjectBuilder builder) {
+        this.draft = draft;
+        this.builder = builder;
+    }
+
+    List<String> problems() {
+        return draft.logs().stream()
+                .map(log -> failures.get(log.copy()))
+                .filter(Objects::nonNull)
+                .map(Failure::text)
+                .toList();
+    }
+
+    /**
+     * Uploads at most one object.
+     *
+     * @param damaged keys of objects to replace
+     * @return whether anything was due
+     */
+    boolean step(Set<String> damaged, long nowMillis) throws IOException {
+        failures.values().removeIf(failure -> Math.abs(nowMillis - failure.atMillis) >= RETRY_AFTER.toMillis());
+        List<DataObject> mixed = draft.mixed();
+        long tooMany = mixed.size() > MIXED_OBJECTS_MAX
+                ? DataObject.commitOf(
+                        mixed.get(mixed.size() - MIXED_OBJECTS_MAX).key())
+                : 0;
+        List<DataObject> damagedMixed = damaged.isEmpty()
+                ? List.of()
+                : mixed.stream()
+                        .filter(object -> damaged.contains(object.key()))
+                        .toList();
+        for (ArchivedLog log : draft.logs()) {
+            if (!draft.matches(log) || failures.containsKey(log.copy())) {
+                continue;
+            }
+            Pack broken = damaged.isEmpty()
+                    ? null
+                    : log.packs().stream()
+                            .filter(pack -> damaged.contains(pack.object().key()))
+                            .findFirst()
+                            .orElse(null);
+            ArchivedLog.Mixed range = log.mixed();
+            boolean due = range != null
+                    && (Math.abs(nowMillis - range.sinceMillis()) >= MIXED_FOR.toMillis()
+                            || range.firstCommit() < tooMany
+                            || (!damagedMixed.isEmpty()
+                                    && !Manifest.neededBy(List.of(log), damagedMixed)
+                                            .isEmpty()));
+            if (broken != null || due) {
+                try {
+                    repack(log, broken);
+                } catch (ObjectBuilder.UnreadableException e) {
+                    failures.put(
+                            log.copy(),
+                            new Failure(
+                                    nowMillis,
+                                    "Partition " + log.ref() + " cannot be repacked: " + e.getMessage()
+                                            + ". The archive keeps what it has."));
+                } catch (Source.MomentPassedException e) {
+                    // Retention was quicker. The next commit forgets the segment; until then, other partitions get
+                    // their turn.
+                    continue;
+                }
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private void repack(ArchivedLog log, @Nullable Pack broken) throws IOException {
+        builder.clear();
+        List<Extent> wanted = broken == null
+                ? log.unpacked()
+                : broken.extents().stream()
+                        .filter(extent -> extent.segment() >= log.firstOffset())
+                        .toList();
+        List<Extent> taken = new ArrayList<>();
+        boolean all = true;
+        for (Extent extent : wanted) {
+            FrameChain chain = null;
+            long at = extent.from();
+            while (at < extent.to() && (broken != null || !builder.isFull())) {
+                ObjectBuilder.Added added = builder.add(log, new Extent(extent.segment(), at, extent.to()), chain);
+                Draft.join(taken, added.extent());
+                chain = added.end();
+                at = added.extent().to();
+            }
+            all &= at == extent.to();
+        }
+        List<Pack> packs = new ArrayList<>(log.packs());
+        packs.remove(broken);
+        if (!taken.isEmpty()) {
+            packs.add(new Pack(draft.upload(builder), taken));
+        }
+        draft.put(log.withObjects(packs, broken == null && all ? null : log.mixed()));
+    }
+}

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.commit;
+
+import io.keptlog.archive.format.ArchiveMarker;
+import io.keptlog.archive.format.Commit;
+import io.keptlog.archive.format.Commits;
+import io.keptlog.archive.format.JournalCopy;
+import io.keptlog.archive.format.LineageFile;
+import io.keptlog.archive.format.Manifest;
+import io.keptlog.archive.format.ManifestChange;
+import io.keptlog.archive.store.ObjectStore;
+import io.keptlog.storage.file.FileLayer;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.InstantSource;
+import java.util.Arrays;
+import java.util.List;
+
+/** Makes a new data directory the owner of an archive, in two commits. A crash between them leaves an archive without an owner, which can be taken over again. */
+public final class TakeOver {
+    /** The old server may get each number first, but it needs far longer for a commit than this does. */
+    private static final int TRIES = 100;
+
+    private final Commits commits;
+    private final ArchiveMarker marker;
+    private final CommitSender sender;
+    private final InstantSource clock;
+    private final String id = ArchiveMarker.randomId();
+    private long fence;
+    private String fenceHash = "";
+
+    public TakeOver(ObjectStore store, ArchiveMarker marker, InstantSource clock) throws IOException {
+        this.commits = new Commits(store);
+        this.marker = marker;
+        this.sender = CommitSender.probe(store, marker);
+        this.clock = clock;
+    }
+
+    /** Whether the store guarantees that the old server cannot commit afterwards. */
+    public boolean isSafe() {
+        return sender.isConditional();
+    }
+
+    /**
+     * Takes the old server's next number, with a commit that changes nothing.
+     *
+     * @return the old server's last commit, which has everything that it has ever called archived
+     */
+    public long fence(long newest) throws IOException {
+        for (long last = newest; last < newest + TRIES; last++) {
+            while (commits.exists(last + 1)) {
+                last = ++newest;
+            }
+            Commits.Stored before = commits.readIfIntact(last);
+            var header = new Commit.Header(
+                    last + 1,
+                    before == null ? "" : before.hash(),
+                    clock.millis(),
+                    before == null ? last : before.header().base(),
+                    before == null ? 0 : before.header().baseTimeMillis(),
+                    id,
+                    last + 1);
+            var unchanged = new JournalCopy(null, List.of());
+            Manifest.Summary summary = before == null
+                    ? Manifest.EMPTY.summary()
+                    : before.commit().change().summary();
+            byte[] bytes = new Commit(
+                            header,
+                            new ManifestChange(
+                                    summary, List.of(), List.of(), List.of(), List.of(), unchanged, unchanged))
+                    .encode();
+            if (Arrays.equals(bytes, sender.send(last + 1, bytes))) {
+                fence = last + 1;
+                fenceHash = Commit.hash(bytes);
+                return last;
+            }
+        }
+        throw new IOException("The old server commits faster than it can be fenced. Stop it, and try again.");
+    }
+
+    /** Makes the restored state the archive's newest, and leaves the proof of ownership in the directory. */
+    public void begin(Manifest restored, FileLayer files, Path directory) throws IOException {
+        long number = fence + 1;
+        long now = clock.millis();
+        byte[] bytes = new Commit(
+                        new Commit.Header(number, fenceHash, now, number, now, id, number),
+                        ManifestChange.between(Manifest.EMPTY, restored))
+                .encode();
+        if (!Arrays.equals(bytes, sender.send(number, bytes))) {
+            throw new IOException("Another restore is taking this archive over at the same time.");
+        }
+        new LineageFile(files, directory, marker)
+                .write(new LineageFile.Content(id, number, Commit.hash(bytes), Commit.hash(bytes), 0));
+    }
+}

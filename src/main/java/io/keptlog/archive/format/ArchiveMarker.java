@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.format;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.keptlog.archive.store.ObjectStore;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.UUID;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * The object {@code keptlog-archive}, which says that a place is an archive: one line with the format's version and one with the id.
+ *
+ * @param id 32 random hex digits
+ */
+public record ArchiveMarker(String id) {
+    public static final String KEY = "keptlog-archive";
+    static final int VERSION = 1;
+    private static final Pattern LINES = Pattern.compile("([0-9]{1,9})\n([0-9a-f]{32})\n");
+
+    public static String randomId() {
+        return UUID.randomUUID().toString().replace("-", "");
+    }
+
+    /**
+     * Marks an empty place.
+     *
+     * @return false when it is an archive already
+     */
+    public static boolean init(ObjectStore store) throws IOException {
+        if (store.get(KEY) != null) {
+            var unused = read(store);
+            return false;
+        }
+        List<String> found = new ArrayList<>();
+        store.list("", key -> !found.add(key));
+        if (!found.isEmpty()) {
+            throw new IOException("The place is not empty: it contains " + found.getFirst()
+                    + ". Choose an empty directory or prefix.");
+        }
+        store.prepare(List.of(Commit.PREFIX, DataObject.PREFIX));
+        store.put(KEY, ByteBuffer.wrap(new ArchiveMarker(randomId()).bytes()));
+        return true;
+    }
+
+    public static ArchiveMarker read(ObjectStore store) throws IOException {
+        byte[] bytes = store.get(KEY);
+        if (bytes == null) {
+            throw new IOException(
+                    "The place is not an archive. Check the URL, and that the file system is mounted. For a new archive, run: keptlog archive init URL");
+        }
+        Matcher lines = LINES.matcher(new String(bytes, UTF_8));
+        if (!lines.lookingAt()) {
+            throw new DamagedArchiveException("The object " + KEY + " is damaged.");
+        }
+        if (Integer.parseInt(lines.group(1)) != VERSION) {
+            throw new IOException("The archive has format " + lines.group(1) + ", and this program knows format "
+                    + VERSION + ". Use the program that wrote it.");
+        }
+        return new ArchiveMarker(lines.group(2));
+    }
+
+    public byte[] bytes() {
+        return (VERSION + "\n" + id + "\n").getBytes(UTF_8);
+    }
+}

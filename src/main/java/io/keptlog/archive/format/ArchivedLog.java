@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.format;
+
+import com.google.common.collect.Range;
+import com.google.common.collect.RangeSet;
+import com.google.common.collect.TreeRangeSet;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.storage.frame.FrameChain;
+import io.keptlog.storage.log.LogFiles;
+import io.keptlog.storage.log.format.SegmentHeader;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What an archive has of one partition. Its frames are in its packs, and the rest in the mixed objects of some commits.
+ *
+ * @param copy a random number that changes when the partition is uploaded again, because a repair has put other bytes in the same places
+ * @param deletedOnRequest whether somebody, and not retention, deleted the messages before the first offset
+ * @param end the point after the last frame
+ * @param lastFramePosition in the last segment
+ * @param segments those with frames, oldest first
+ * @param mixed null when the packs have everything
+ */
+public record ArchivedLog(
+        PartitionRef ref,
+        long incarnation,
+        long copy,
+        long firstOffset,
+        boolean deletedOnRequest,
+        FrameChain end,
+        long lastFramePosition,
+        List<Segment> segments,
+        List<Pack> packs,
+        @Nullable Mixed mixed) {
+
+    /** @param endPosition byte after its last archived frame */
+    public record Segment(long baseOffset, long createdMicros, long endPosition) {
+        public Segment {
+            if (baseOffset < 0
+                    || endPosition <= SegmentHeader.FIRST_FRAME_POSITION
+                    || endPosition > Integer.MAX_VALUE) {
+                throw new IllegalArgumentException("it has an impossible segment");
+            }
+        }
+    }
+
+    /** Whole frames of the segment with this base offset, between two positions. */
+    public record Extent(long segment, long from, long to) {
+        public Extent {
+            if (from < SegmentHeader.FIRST_FRAME_POSITION || to <= from) {
+                throw new IllegalArgumentException("it has an impossible range of a segment");
+            }
+        }
+
+        public long sizeBytes() {
+            return to - from;
+        }
+
+        public Range<Long> range() {
+            return Range.closedOpen(from, to);
+        }
+    }
+
+    /** An object with frames of this partition alone. */
+    public record Pack(DataObject object, List<Extent> extents) {
+        public Pack {
+            extents = List.copyOf(extents);
+        }
+    }
+
+    /**
+     * The commits whose mixed objects may have frames that are in no pack.
+     *
+     * @param lastCommit inclusive
+     * @param sinceMillis Unix time of the first
+     */
+    public record Mixed(long firstCommit, long lastCommit, long sinceMillis) {
+        public Mixed {
+            if (lastCommit < firstCommit) {
+                throw new IllegalArgumentException("it has an impossible range of commits");
+            }
+        }
+    }
+
+    public ArchivedLog {
+        segments = List.copyOf(segments);
+        packs = List.copyOf(packs);
+        if (firstOffset < 0 || end.endOffset() < firstOffset) {
+            throw new IllegalArgumentException("it has a partition that ends before it begins");
+        }
+    }
+
+    public static ArchivedLog empty(PartitionSpec spec) {
+        return new ArchivedLog(
+                spec.ref(),
+                spec.incarnation(),
+                UUID.randomUUID().getLeastSignificantBits(),
+                0,
+                false,
+                FrameChain.beginning(spec.incarnation()),
+                0,
+                List.of(),
+                List.of(),
+                null);
+    }
+
+    public long endOffset() {
+        return end.endOffset();
+    }
+
+    public long sizeBytes() {
+        return segments.stream()
+                .mapToLong(segment -> segment.endPosition - SegmentHeader.FIRST_FRAME_POSITION)
+                .sum();
+    }
+
+    public ArchivedLog withSegments(List<Segment> newSegments, FrameChain newEnd, long newLastFramePosition) {
+        return new ArchivedLog(
+                ref,
+                incarnation,
+                copy,
+                firstOffset,
+                deletedOnRequest,
+                newEnd,
+                newLastFramePosition,
+                newSegments,
+                packs,
+                mixed);
+    }
+
+    public ArchivedLog withObjects(List<Pack> newPacks, @Nullable Mixed newMixed) {
+        return new ArchivedLog(
+                ref,
+                incarnation,
+                copy,
+                firstOffset,
+                deletedOnRequest,
+                end,
+                lastFramePosition,
+                segments,
+                newPacks,
+                newMixed);
+    }
+
+    /** Without the segments before this point, which is the beginning of one, and without the objects that only they need. */
+    public ArchivedLog from(FrameChain first, boolean onRequest) {
+        long offset = first.endOffset();
+        List<Segment> left = segments.stream()
+                .filter(segment -> segment.baseOffset >= offset)
+                .toList();
+        List<Pack> needed = packs.stream()
+                .filter(pack -> pack.extents.stream().anyMatch(extent -> extent.segment >= offset))
+                .toList();
+        return new ArchivedLog(
+                ref,
+                incarnation,
+                copy,
+                offset,
+                onRequest,
+                offset > endOffset() ? first : end,
+                lastFramePosition,
+                left,
+                needed,
+                left.isEmpty() ? null : mixed);
+    }
+
+    /** The frames of the local log that come after these. */
+    public List<Extent> missingOf(LogFiles files) {
+        if (files.end().endOffset() <= endOffset()) {
+            return List.of();
+        }
+        Segment last = segments.isEmpty() ? null : segments.getLast();
+        List<Extent> missing = new ArrayList<>();
+        for (LogFiles.Segment segment : files.segments()) {
+            long from = last != null && last.baseOffset() == segment.baseOffset()
+                    ? last.endPosition()
+                    : SegmentHeader.FIRST_FRAME_POSITION;
+            if ((last == null || segment.baseOffset() >= last.baseOffset()) && segment.endPosition() > from) {
+                missing.add(new Extent(segment.baseOffset(), from, segment.endPosition()));
+            }
+        }
+        return missing;
+    }
+
+    /** The frames that are in no pack, in the order of the log. */
+    public List<Extent> unpacked() {
+        Map<Long, RangeSet<Long>> left = new TreeMap<>();
+        for (Segment segment : segments) {
+            left.put(
+                    segment.baseOffset,
+                    TreeRangeSet.create(
+                            List.of(Range.closedOpen(SegmentHeader.FIRST_FRAME_POSITION, segment.endPosition))));
+        }
+        for (Pack pack : packs) {
+            pack.extents.forEach(extent ->
+                    left.getOrDefault(extent.segment, TreeRangeSet.create()).remove(extent.range()));
+        }
+        List<Extent> extents = new ArrayList<>();
+        left.forEach((segment, ranges) -> ranges.asRanges()
+                .forEach(range -> extents.add(new Extent(segment, range.lowerEndpoint(), range.upperEndpoint()))));
+        return extents;
+    }
+}

@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.format;
+
+import io.keptlog.archive.store.ObjectStore;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.LongSummaryStatistics;
+import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
+
+/** Finds and reads the commits of an archive. Changes nothing. Thread-safe. */
+public final class Commits {
+    /** Commits that are fetched before they are applied: a manifest can need thousands. */
+    private static final int FETCHES = 32;
+
+    private final ObjectStore store;
+
+    public Commits(ObjectStore store) {
+        this.store = store;
+    }
+
+    /** A commit and its hash. */
+    public record Stored(Commit commit, String hash) {
+        public Commit.Header header() {
+            return commit.header();
+        }
+    }
+
+    /** The state after a commit. */
+    public record State(Commit.Header header, String hash, Manifest manifest) {}
+
+    /** The numbers of the commits that exist; both 0 when there is none. */
+    public record Span(long oldest, long newest) {}
+
+    /** A listing may be out of date, so it is only where the search for the newest commit begins. */
+    public Span span() throws IOException {
+        var listed = new LongSummaryStatistics();
+        store.list(Commit.PREFIX, key -> {
+            if (Commit.number(key) > 0) {
+                listed.accept(Commit.number(key));
+            }
+            return true;
+        });
+        long newest = Math.max(0, listed.getMax());
+        while (exists(newest + 1)) {
+            newest++;
+        }
+        return new Span(listed.getCount() > 0 ? listed.getMin() : Math.min(1, newest), newest);
+    }
+
+    public boolean exists(long number) throws IOException {
+        return store.get(Commit.key(number)) != null;
+    }
+
+    public Stored read(long number) throws IOException {
+        byte[] bytes = store.get(Commit.key(number));
+        if (bytes == null) {
+            throw new DamagedArchiveException("Commit " + number + " is missing.");
+        }
+        return new Stored(Commit.decode(number, bytes), Commit.hash(bytes));
+    }
+
+    /** Reads the commit's full manifest and the changes since. */
+    public State state(long number) throws IOException {
+        Stored last = read(number);
+        State state = null;
+        long base = last.header().base();
+        for (long from = base; from < number; from += FETCHES) {
+            for (Stored stored : Parallel.map(
+                    LongStream.range(from, Math.min(number, from + FETCHES))
+                            .boxed()
+                            .toList(),
+                    store.parallelism(),
+                    this::read)) {
+                state = after(state, stored);
+            }
+        }
+        return after(state, last);
+    }
+
+    /** @param before the state after the commit before this one; may be null for a full manifest */
+    public static State after(@Nullable State before, Stored next) throws DamagedArchiveException {
+        Manifest manifest = Manifest.EMPTY;
+        if (!next.header().hasFullManifest()) {
+            if (before == null || !before.hash.equals(next.header().previous())) {
+                throw new DamagedArchiveException(
+                        "Commit " + next.header().number() + " does not follow the commit before it.");
+            }
+            manifest = before.manifest;
+        }
+        return new State(next.header(), next.hash, next.commit.change().applyTo(manifest));
+    }
+
+    /**
+     * The newest state up to this commit that no missing or damaged commit spoils.
+     *
+     * @return null when there is none
+     */
+    public @Nullable State intactUpTo(Span span, long number) throws IOException {
+        for (Stored top = readableUpTo(span.oldest, number); top != null; ) {
+            long base = top.header().base();
+            State state = null;
+            try {
+                for (long next = base; next <= top.header().number(); next++) {
+                    state = after(state, read(next));
+                }
+                return state;
+            } catch (DamagedArchiveException e) {
+                if (state != null) {
+                    return state;
+                }
+                top = readableUpTo(span.oldest, base - 1);
+            }
+        }
+        return null;
+    }
+
+    /** The newest commit in this range that is intact, or null. */
+    public @Nullable Stored readableUpTo(long oldest, long number) throws IOException {
+        for (long at = number; at >= Math.max(1, oldest); at--) {
+            Stored stored = readIfIntact(at);
+            if (stored != null) {
+                return stored;
+            }
+        }
+        return null;
+    }
+
+    public @Nullable Stored readIfIntact(long number) throws IOException {
+        try {
+            return read(number);
+        } catch (DamagedArchiveException e) {
+            return null;
+        }
+    }
+
+    /**
+     * The intact commit that was the newest at that time. If the server's clock was set back, there may be several, and this is one of them.
+     *
+     * @return null when all are later
+     */
+    public Commit.@Nullable Header at(Span span, Instant time) throws IOException {
+        Commit.Header found = null;
+        for (long low = span.oldest, high = span.newest; low <= high && high > 0; ) {
+            long middle = (low + high) >>> 1;
+            Stored stored = readableUpTo(low, middle);
+            if (stored != null
+                    && Instant.ofEpochMilli(stored.header().timeMillis()).isAfter(time)) {
+                high = stored.header().number() - 1;
+            } else {
+                found = stored == null ? found : stored.header();
+                low = middle + 1;
+            }
+        }
+        return found;
+    }
+}

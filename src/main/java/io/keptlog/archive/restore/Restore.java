@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.restore;
+
+import io.keptlog.archive.commit.Source;
+import io.keptlog.archive.commit.TakeOver;
+import io.keptlog.archive.format.ArchiveMarker;
+import io.keptlog.archive.format.ArchivedLog;
+import io.keptlog.archive.format.Commit;
+import io.keptlog.archive.format.Commits;
+import io.keptlog.archive.format.DamagedArchiveException;
+import io.keptlog.archive.format.LineageFile;
+import io.keptlog.archive.format.Manifest;
+import io.keptlog.archive.store.ObjectStore;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.storage.file.FileLayer;
+import io.keptlog.storage.tools.Verifier.ProgressListener;
+import java.io.IOException;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.ThreadFactory;
+import org.jspecify.annotations.Nullable;
+
+/** One restore: chooses a commit, fetches its frames, and makes a data directory of them. After a failure or a kill, the same request goes on. */
+public final class Restore {
+    private static final int NAMED_MAX = 5;
+
+    private final ObjectStore store;
+    private final Commits commits;
+    private final FileLayer files;
+    private final InstantSource clock;
+    private final ThreadFactory threads;
+    private final RestoreRequest request;
+    private final Listener listener;
+
+    /** Is told how the restore gets on. */
+    public interface Listener extends ProgressListener {
+        Listener NONE = new Listener() {};
+
+        /** Before anything is fetched. */
+        default void chose(long commit, Instant moment) {}
+
+        @Override
+        default void begins(long totalBytes) {}
+
+        @Override
+        default void advanced(long bytes) {}
+    }
+
+    /** The archive lacks something that the moment needs, and the loss was not accepted. */
+    public static final class LossException extends IOException {
+        LossException(String reason) {
+            super(reason);
+        }
+    }
+
+    private record Chosen(RestoreDirectory.Plan plan, Commits.State state) {}
+
+    public Restore(ObjectStore store, FileLayer files, InstantSource clock, RestoreRequest request, Listener listener) {
+        this(
+                store,
+                files,
+                clock,
+                Thread.ofPlatform().daemon().name("restore-", 0).factory(),
+                request,
+                listener);
+    }
+
+    /** @param threads for the store, when it is opened at the end */
+    public Restore(
+            ObjectStore store,
+            FileLayer files,
+            InstantSource clock,
+            ThreadFactory threads,
+            RestoreRequest request,
+            Listener listener) {
+        this.threads = threads;
+        this.store = store;
+        this.commits = new Commits(store);
+        this.files = files;
+        this.clock = clock;
+        this.request = request;
+        this.listener = listener;
+    }
+
+    public RestoreReport run() throws IOException {
+        ArchiveMarker marker = ArchiveMarker.read(store);
+        try (RestoreDirectory directory = RestoreDirectory.open(files, request.dataDir())) {
+            RestoreReport report = directory.finish();
+            if (report != null) {
+                return report;
+            }
+            Chosen resumed = resume(directory, marker);
+            if (resumed == null || !restore(directory, resumed, true, true)) {
+                if (!restore(directory, choose(directory, marker), false, true)) {
+                    boolean unused = restore(directory, choose(directory, marker), false, false);
+                }
+            }
+            return Objects.requireNonNull(directory.finish());
+        }
+    }
+
+    /** @return null when there is nothing to continue */
+    private @Nullable Chosen resume(RestoreDirectory directory, ArchiveMarker marker) throws IOException {
+        RestoreDirectory.Plan plan = directory.plan();
+        if (plan == null) {
+            return null;
+        }
+        if (!plan.archive().equals(marker.id()) || !plan.choice().equals(request.choice())) {
+            throw new IOException(directory.root()
+                    + " has an unfinished restore from another archive, or with another --until, --topic or --take-over."
+                    + " Repeat that command, or empty the directory.");
+        }
+        Commits.Stored stored = commits.readIfIntact(plan.commit());
+        boolean lostOwnership = request.takeOver() && new LineageFile(files, directory.work(), marker).read() == null;
+        if (stored == null || !stored.hash().equals(plan.hash()) || lostOwnership) {
+            return null;
+        }
+        directory.discardData();
+        return new Chosen(plan, commits.state(plan.commit()));
+    }
+
+    private Chosen choose(RestoreDirectory directory, ArchiveMarker marker) throws IOException {
+        Commits.Span span = commits.span();
+        List<String> missing = new ArrayList<>();
+        Commits.State state = choose(span, missing);
+        // A request that cannot work must fail before anybody is fenced.
+        var unused = RestoredCatalog.of(state.manifest().catalogState(), request.only());
+        requireSpace(directory, state.manifest());
+        directory.clear();
+        boolean safeFence = true;
+        if (request.takeOver()) {
+            var takeOver = new TakeOver(store, marker, clock);
+            long last = takeOver.fence(span.newest());
+            if (last != span.newest()) {
+                missing.clear();
+                state = choose(new Commits.Span(span.oldest(), last), missing);
+            }
+            takeOver.begin(state.manifest(), files, directory.work());
+            safeFence = takeOver.isSafe();
+        }
+        var plan = new RestoreDirectory.Plan(
+                marker.id(), request.choice(), state.header().number(), state.hash(), safeFence, missing);
+        directory.begin(plan);
+        return new Chosen(plan, state);
+    }
+
+    private Commits.State choose(Commits.Span span, List<String> missing) throws IOException {
+        if (span.newest() == 0) {
+            throw new IOException("The archive has no commit yet: no first upload has been completed.");
+        }
+        long number = span.newest();
+        if (request.until() != null) {
+            Commit.Header then = commits.at(span, request.until());
+            if (then == null) {
+                throw new IOException("The archive has no moment at or before " + request.until()
+                        + ". 'keptlog archive list' shows those that it has.");
+            }
+            number = then.number();
+            // A commit that cannot be read has no time, so it may be the one that was asked for.
+            if (number < span.newest() && commits.readIfIntact(number + 1) == null) {
+                number++;
+            }
+        }
+        try {
+            return commits.state(number);
+        } catch (DamagedArchiveException e) {
+            Commits.State earlier = commits.intactUpTo(span, number);
+            if (earlier == null) {
+                throw new DamagedArchiveException(e.getMessage() + " No earlier moment is intact.", e);
+            }
+            if (!request.acceptLoss()) {
+                throw new LossException(e.getMessage() + " With --accept-loss, the restore goes back to commit "
+                        + earlier.header().number() + " of " + moment(earlier) + ".");
+            }
+            missing.add(e.getMessage() + " The restore went back to the last intact commit before it.");
+            return earlier;
+        }
+    }
+
+    private static Instant moment(Commits.State state) {
+        return Instant.ofEpochMilli(state.manifest().summary().momentMillis());
+    }
+
+    private List<ArchivedLog> wanted(Manifest manifest, CatalogState catalog) throws IOException {
+        List<ArchivedLog> logs = new ArrayList<>();
+        for (PartitionSpec spec : Source.partitions(catalog)) {
+            ArchivedLog log = manifest.log(spec);
+            if (log == null) {
+                throw new DamagedArchiveException("The manifest lacks partition " + spec.ref() + ".");
+            }
+            logs.add(log);
+        }
+        return logs;
+    }
+
+    private void requireSpace(RestoreDirectory directory, Manifest manifest) throws IOException {
+        long needed = wanted(manifest, RestoredCatalog.of(manifest.catalogState(), request.only())).stream()
+                .mapToLong(ArchivedLog::sizeBytes)
+                .sum();
+        long free = files.usableBytes(directory.root());
+        if (needed > free && directory.plan() == null) {
+            throw new IOException(
+                    "The messages take " + needed + " bytes, but " + directory.root() + " has only " + free + " free.");
+        }
+    }
+
+    /** @return false when clean-up has overtaken the restore, and it should begin again with a newer commit */
+    private boolean restore(RestoreDirectory directory, Chosen chosen, boolean resumed, boolean mayBeginAgain)
+            throws IOException {
+        Manifest manifest = chosen.state.manifest();
+        listener.chose(chosen.plan.commit(), moment(chosen.state));
+        CatalogState catalog = RestoredCatalog.of(manifest.catalogState(), request.only());
+        List<ArchivedLog> logs = wanted(manifest, catalog);
+        var download = new Download(
+                store,
+                logs.stream()
+                        .map(log -> new LogAssembly(files, directory.work(), log))
+                        .toList(),
+                listener);
+        download.prepare();
+        download.fetch(manifest);
+        if (!download.broken().isEmpty()) {
+            Commits.Span span = commits.span();
+            Commits.State newest = commits.intactUpTo(span, span.newest());
+            if (newest != null && newest.header().number() > chosen.plan.commit()) {
+                download.fetch(newest.manifest());
+                boolean outdated = newest.manifest().objects().noneMatch(object -> download.hasFailed(object.key()));
+                if (!download.broken().isEmpty()
+                        && outdated
+                        && mayBeginAgain
+                        && request.until() == null
+                        && !request.takeOver()) {
+                    return false;
+                }
+            }
+        }
+        List<PartitionRef> broken =
+                download.broken().stream().map(log -> log.log().ref()).toList();
+        if (!broken.isEmpty() && !request.acceptLoss()) {
+            throw new LossException((String.join(
+                                    " ",
+                                    download.failed().stream().limit(NAMED_MAX).toList()) + " Messages are missing in "
+                            + broken.size() + " of " + logs.size() + " partitions, such as " + broken.getFirst()
+                            + ". Add --accept-loss to restore all the rest; what was fetched is kept for that.")
+                    .strip());
+        }
+        download.finish(ChronoUnit.MICROS.between(Instant.EPOCH, clock.instant()));
+        FirstStart.Result started = new FirstStart(files, clock, threads).run(directory, manifest, catalog, broken);
+
+        List<String> missing =
+                new ArrayList<>(List.of("Everything that was written after " + moment(chosen.state) + "."));
+        missing.addAll(chosen.plan.missing());
+        missing.addAll(started.missing());
+        missing.addAll(manifest.summary().incomplete());
+        manifest.summary().holes().forEach(hole -> missing.add(hole.text()));
+        directory.complete(new RestoreReport(
+                directory.root().toString(),
+                chosen.plan.commit(),
+                moment(chosen.state),
+                logs.size(),
+                logs.stream()
+                                .mapToLong(log -> log.endOffset() - log.firstOffset())
+                                .sum()
+                        - started.lostMessages(),
+                logs.stream().mapToLong(ArchivedLog::sizeBytes).sum(),
+                started.epoch(),
+                request.takeOver(),
+                resumed,
+                started.lostMessages(),
+                missing,
+                RestoreReport.warnings(request.takeOver(), chosen.plan.safeFence())));
+        return true;
+    }
+}

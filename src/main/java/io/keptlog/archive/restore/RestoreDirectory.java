@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.restore;
+
+import io.keptlog.storage.file.ChecksummedFile;
+import io.keptlog.storage.file.DurableFiles;
+import io.keptlog.storage.file.FileLayer;
+import java.io.Closeable;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.json.JsonMapper;
+
+/**
+ * The directory that a restore fills, locked. The work happens in {@code restoring/}, and the {@code format} file comes last, so a server refuses
+ * the directory until it is complete. After a crash at any point, the same restore goes on.
+ */
+final class RestoreDirectory implements Closeable {
+    private static final String WORK = "restoring";
+    private static final String LOCK = "lock";
+    private static final String FORMAT = "format";
+    private static final String STREAMS = "streams";
+    private static final Set<String> ALLOWED = Set.of(WORK, LOCK, "lost+found");
+    private static final int NOTE_MAX_BYTES = 64 << 20;
+
+    /** What an unfinished restore was about. */
+    record Plan(String archive, String choice, long commit, String hash, boolean safeFence, List<String> missing) {}
+
+    private final FileLayer files;
+    private final Path root;
+    private final Path work;
+    private final Closeable lock;
+
+    private RestoreDirectory(FileLayer files, Path root, Closeable lock) {
+        this.files = files;
+        this.root = root;
+        this.work = root.resolve(WORK);
+        this.lock = lock;
+    }
+
+    /** Changes nothing in a directory that it refuses. */
+    static RestoreDirectory open(FileLayer files, Path directory) throws IOException {
+        Path root = directory.toAbsolutePath().normalize();
+        if (files.exists(root) && !files.isDirectory(root)) {
+            throw new IOException(root + " is not a directory.");
+        }
+        if (files.exists(root) && !files.exists(root.resolve(WORK).resolve("done"))) {
+            for (Path entry : files.list(root)) {
+                if (!ALLOWED.contains(name(entry))) {
+                    throw new IOException(root + " is not empty: it contains " + name(entry)
+                            + ". A restore needs a new or empty directory.");
+                }
+            }
+            Path work = root.resolve(WORK);
+            if (files.exists(work)
+                    && !files.exists(work.resolve("plan"))
+                    && !files.list(work).stream().allMatch(entry -> name(entry).matches("plan\\.new|archive-.*"))) {
+                throw new IOException(work + " was not made by a restore. A restore needs a new or empty directory.");
+            }
+        }
+        DurableFiles.createDirectories(files, root);
+        Closeable lock = files.lock(root.resolve(LOCK));
+        if (lock == null) {
+            throw new IOException(root + " is in use by another process.");
+        }
+        return new RestoreDirectory(files, root, lock);
+    }
+
+    private static String name(Path path) {
+        return String.valueOf(path.getFileName());
+    }
+
+    Path root() {
+        return root;
+    }
+
+    /** Where the partitions are put together, as below a data directory, and where a take-over leaves its file. */
+    Path work() {
+        return work;
+    }
+
+    @Nullable
+    Plan plan() throws IOException {
+        return note("plan", Plan.class);
+    }
+
+    /** Removes the work of an earlier plan. */
+    void clear() throws IOException {
+        DurableFiles.createDirectories(files, work);
+        for (Path entry : files.list(work)) {
+            if (!name(entry).equals("plan")) {
+                DurableFiles.deleteTree(files, entry);
+            }
+        }
+        files.syncDirectory(work);
+    }
+
+    void begin(Plan plan) throws IOException {
+        DurableFiles.replace(
+                files,
+                work.resolve("plan"),
+                MemorySegment.ofArray(JsonMapper.shared().writeValueAsBytes(plan)));
+    }
+
+    private <T> @Nullable T note(String name, Class<T> type) throws IOException {
+        Path file = work.resolve(name);
+        MemorySegment bytes = files.exists(file) ? ChecksummedFile.read(files, file, 0, NOTE_MAX_BYTES) : null;
+        try {
+            return bytes == null ? null : JsonMapper.shared().readValue(bytes.toArray(ValueLayout.JAVA_BYTE), type);
+        } catch (JacksonException e) {
+            throw new IOException(file + " is damaged. Empty the directory, and restore again.", e);
+        }
+    }
+
+    /** The data directory that is being built. */
+    Path data() {
+        return work.resolve("data");
+    }
+
+    /** Undoes an interrupted attempt to build it, and keeps the segments. Those that were chained anew are no longer the archive's bytes. */
+    void discardData() throws IOException {
+        boolean rechained = files.exists(data().resolve("repair"));
+        if (files.exists(data().resolve(STREAMS))) {
+            if (rechained) {
+                DurableFiles.deleteTree(files, data().resolve(STREAMS));
+            } else {
+                files.rename(data().resolve(STREAMS), work.resolve(STREAMS));
+            }
+            files.syncDirectory(data());
+            files.syncDirectory(work);
+        }
+        DurableFiles.deleteTree(files, data());
+    }
+
+    void moveLogsToData() throws IOException {
+        if (files.exists(work.resolve(STREAMS))) {
+            files.rename(work.resolve(STREAMS), data().resolve(STREAMS));
+            files.syncDirectory(data());
+            files.syncDirectory(work);
+        }
+    }
+
+    /** From here on, only {@link #finish} is left to do. */
+    void complete(RestoreReport report) throws IOException {
+        DurableFiles.replace(
+                files,
+                work.resolve("report"),
+                MemorySegment.ofArray(JsonMapper.shared().writeValueAsBytes(report)));
+        files.rename(data(), work.resolve("done"));
+        files.syncDirectory(work);
+    }
+
+    /** @return null when the data directory is not complete yet */
+    @Nullable
+    RestoreReport finish() throws IOException {
+        Path done = work.resolve("done");
+        if (!files.exists(done)) {
+            return null;
+        }
+        RestoreReport report = note("report", RestoreReport.class);
+        List<Path> parts = new ArrayList<>(files.list(done));
+        files.list(work).stream()
+                .filter(entry -> name(entry).startsWith("archive-"))
+                .forEach(parts::add);
+        for (Path part : parts) {
+            if (!name(part).equals(LOCK) && !name(part).equals(FORMAT)) {
+                files.rename(part, root.resolve(name(part)));
+            }
+        }
+        files.syncDirectory(root);
+        files.syncDirectory(done);
+        files.syncDirectory(work);
+        if (files.exists(done.resolve(FORMAT))) {
+            files.rename(done.resolve(FORMAT), root.resolve(FORMAT));
+            files.syncDirectory(root);
+            files.syncDirectory(done);
+        }
+        DurableFiles.deleteTree(files, work);
+        files.syncDirectory(root);
+        return report;
+    }
+
+    @Override
+    public void close() throws IOException {
+        lock.close();
+    }
+}

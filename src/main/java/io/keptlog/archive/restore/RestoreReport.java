@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.restore;
+
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * What a restore has brought back.
+ *
+ * @param moment when the state was taken
+ * @param epoch the restored server continues above it
+ * @param missing what the directory lacks, one sentence each
+ * @param lostMessages how many of that moment's messages it lacks
+ */
+public record RestoreReport(
+        String dataDir,
+        long commit,
+        Instant moment,
+        int partitions,
+        long messages,
+        long bytes,
+        long epoch,
+        boolean tookOver,
+        boolean resumed,
+        long lostMessages,
+        List<String> missing,
+        List<String> warnings) {
+    static List<String> warnings(boolean tookOver, boolean safeFence) {
+        List<String> warnings = new ArrayList<>(List.of(
+                "Users and tokens that were deleted after this moment are back, and so are earlier passwords and permissions. Everybody has to log in again.",
+                "Idempotent producers that went on after this moment get sequence_gap.",
+                "New messages get offsets that the lost server may have used. If you use offsets as fencing tokens, compare the epoch too.",
+                "Consumers and workers get again what they finished after this moment."));
+        if (!tookOver) {
+            warnings.add(
+                    "This directory does not write to that archive. If it is to replace the lost server, restore with --take-over, or give it a new archive.");
+        } else if (!safeFence) {
+            warnings.add("The store does not keep conditional writes, so make sure that the old server is stopped.");
+        }
+        return warnings;
+    }
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.restore;
+
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.StreamEntry;
+import io.keptlog.domain.catalog.TopicEntry;
+import java.io.IOException;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/** The catalog of a restored server. */
+final class RestoredCatalog {
+    /** The lost server may have given out ids after its last commit, and clients may still use them. */
+    private static final int IDS_SKIPPED = 1_000;
+
+    private RestoredCatalog() {}
+
+    static CatalogState of(CatalogState archived, RestoreRequest.@Nullable Topic only) throws IOException {
+        StreamEntry onlyStream = only == null ? null : archived.findStream(only.stream());
+        TopicEntry onlyTopic = only == null || onlyStream == null ? null : onlyStream.findTopic(only.topic());
+        if (only != null && onlyTopic == null) {
+            throw new IOException("The " + (onlyStream == null ? "stream" : "topic")
+                    + " does not exist at that moment. If it was deleted, choose an earlier one with --until.");
+        }
+        SortedMap<Integer, StreamEntry> streams = new TreeMap<>();
+        for (StreamEntry stream : onlyStream == null ? archived.streams().values() : List.of(onlyStream)) {
+            SortedMap<Integer, TopicEntry> topics = new TreeMap<>();
+            for (TopicEntry topic : onlyTopic == null ? stream.topics().values() : List.of(onlyTopic)) {
+                topics.put(
+                        topic.id(),
+                        new TopicEntry(
+                                topic.streamId(),
+                                topic.id(),
+                                topic.createdAtMicros(),
+                                topic.name(),
+                                topic.options(),
+                                topic.partitions(),
+                                topic.nextGroupId() + IDS_SKIPPED,
+                                topic.groups()));
+            }
+            streams.put(
+                    stream.id(),
+                    new StreamEntry(
+                            stream.id(),
+                            stream.createdAtMicros(),
+                            stream.name(),
+                            stream.options(),
+                            stream.nextTopicId() + IDS_SKIPPED,
+                            topics));
+        }
+        return new CatalogState(
+                archived.nextStreamId() + IDS_SKIPPED,
+                streams,
+                archived.nextUserId() + IDS_SKIPPED,
+                archived.users(),
+                archived.removals(),
+                archived.revokedSessions());
+    }
+}

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.store;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Objects under keys such as {@code commits/7}. An object is visible whole or not at all, and is durable when its put returns. A call that
+ * throws may have taken effect. Messages of exceptions contain no secrets and no local paths. Thread-safe.
+ */
+public interface ObjectStore extends Closeable {
+    /** The largest object that is read: it has the largest possible batch, and whatever was in the object before it. */
+    int OBJECT_MAX_BYTES = 600 << 20;
+
+    /** Makes the place ready for keys that begin with these prefixes, each of which ends with a slash. */
+    default void prepare(List<String> prefixes) throws IOException {}
+
+    /** @return null when there is no such object */
+    byte @Nullable [] get(String key) throws IOException;
+
+    /** Stores the remaining bytes of a heap buffer, which stays unchanged. */
+    void put(String key, ByteBuffer content) throws IOException;
+
+    /**
+     * Stores the object unless the key is taken. Some stores ignore the condition and always return true.
+     *
+     * @return false when the key is taken, perhaps by an earlier try of this very call
+     * @throws ConditionRefusedException the store has no conditional writes
+     */
+    boolean create(String key, byte[] content) throws IOException;
+
+    /** May be repeated. */
+    void delete(String key) throws IOException;
+
+    /**
+     * Passes keys to the visitor, in any order, until it returns false. The listing may be out of date.
+     *
+     * @param prefix ends with a slash, or is empty to see whether the place contains anything
+     */
+    void list(String prefix, Predicate<String> visitor) throws IOException;
+
+    /** How many calls at the same time pay off. */
+    default int parallelism() {
+        return 1;
+    }
+
+    /** Whether losing the device of this directory may destroy the objects too. */
+    default boolean sharesDeviceWith(Path directory) throws IOException {
+        return false;
+    }
+
+    @Override
+    default void close() {}
+
+    /** Nothing was stored. */
+    final class ConditionRefusedException extends IOException {
+        public ConditionRefusedException(Throwable cause) {
+            super("The store has no conditional writes.", cause);
+        }
+    }
+}

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli.archive;
+
+import io.keptlog.archive.restore.Restore;
+import io.keptlog.archive.restore.RestoreReport;
+import io.keptlog.archive.restore.RestoreRequest;
+import io.keptlog.archive.store.ArchiveUrl;
+import io.keptlog.archive.store.ObjectStore;
+import io.keptlog.cli.terminal.Impossible;
+import io.keptlog.cli.terminal.Misuse;
+import io.keptlog.cli.terminal.Output;
+import io.keptlog.cli.terminal.OutputOption;
+import io.keptlog.cli.terminal.Progress;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.storage.file.FileLayer;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+@Command(
+        name = "restore",
+        description =
+                "Makes a data directory from an archive. Only reads the archive, unless --take-over is given. If it is interrupted, run it again.",
+        footer =
+                "Exit code: 0 restored, 1 the archive lacks something and --accept-loss was not given, 2 anything else.")
+public final class RestoreCommand implements Callable<Integer> {
+    @Option(
+            names = "--from",
+            required = true,
+            paramLabel = "URL",
+            converter = UrlConverter.class,
+            description = UrlConverter.HELP)
+    private @Nullable ArchiveUrl from;
+
+    @Option(names = "--data-dir", required = true, paramLabel = "DIR", description = "A new or empty directory.")
+    private Path dataDir = Path.of("");
+
+    @Option(
+            names = "--until",
+            paramLabel = "TIME",
+            converter = UntilConverter.class,
+            description = "The newest moment at or before this time, such as 2026-12-24T18:00:00Z.")
+    private @Nullable Instant until;
+
+    @Option(
+            names = "--topic",
+            arity = "2",
+            paramLabel = "STREAM TOPIC",
+            hideParamSyntax = true,
+            description = "Only this topic, with its groups and offsets, and all users.")
+    private List<String> topic = new ArrayList<>();
+
+    @Option(names = "--accept-loss", description = "Goes on without what is missing or damaged in the archive.")
+    private boolean acceptLoss;
+
+    @Option(
+            names = "--take-over",
+            description = "Fences the old server, and lets the new directory continue the archive.")
+    private boolean takeOver;
+
+    @Mixin
+    private final OutputOption output = new OutputOption();
+
+    @Override
+    public Integer call() throws IOException {
+        RestoreRequest request = request();
+        RestoreReport report;
+        try (ObjectStore store = Objects.requireNonNull(from).open();
+                var progress = new Progress("restore")) {
+            report = new Restore(store, FileLayer.system(), InstantSource.system(), request, new Restore.Listener() {
+                        @Override
+                        public void chose(long commit, Instant moment) {
+                            output.note("Restoring commit " + commit + ", the moment " + moment + ".");
+                        }
+
+                        @Override
+                        public void begins(long totalBytes) {
+                            progress.begins(totalBytes);
+                        }
+
+                        @Override
+                        public void advanced(long bytes) {
+                            progress.advanced(bytes);
+                        }
+                    })
+                    .run();
+        } catch (Restore.LossException e) {
+            throw new Impossible(String.valueOf(e.getMessage()));
+        }
+        output.print(report, text(report));
+        return 0;
+    }
+
+    private RestoreRequest request() throws Misuse {
+        if (topic.size() > 2) {
+            throw new Misuse("--topic can be given only once.");
+        }
+        if (dataDir.toString().isBlank()) {
+            throw new Misuse("--data-dir must not be empty.");
+        }
+        try {
+            var only = topic.isEmpty()
+                    ? null
+                    : new RestoreRequest.Topic(
+                            Identifier.parse(topic.get(0), "STREAM"), Identifier.parse(topic.get(1), "TOPIC"));
+            return new RestoreRequest(dataDir, until, only, acceptLoss, takeOver);
+        } catch (IllegalArgumentException | KeptlogException e) {
+            throw new Misuse(String.valueOf(e.getMessage()));
+        }
+    }
+
+    private static String text(RestoreReport report) {
+        return "Restored " + Output.count(report.messages(), "message") + " (" + Output.size(report.bytes()) + ") in "
+                + Output.count(report.partitions(), "partition")
+                + " to " + report.dataDir() + ".\n"
+                + (report.tookOver()
+                        ? "The old server is fenced. Start the new one with the same keptlog.archive.url.\n"
+                        : "")
+                + "\nMissing:\n- " + String.join("\n- ", report.missing())
+                + "\n\nTake care:\n- " + String.join("\n- ", report.warnings());
+    }
+}

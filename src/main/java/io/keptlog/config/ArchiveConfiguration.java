@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.config;
+
+import io.keptlog.archive.ArchiveSettings;
+import io.keptlog.archive.Archiver;
+import io.keptlog.archive.commit.ServerSource;
+import io.keptlog.archive.store.ArchiveUrl;
+import io.keptlog.metrics.ArchiveMeters;
+import io.keptlog.service.ArchiveService;
+import io.keptlog.storage.RecoveryReports;
+import io.keptlog.storage.file.DataDirectory;
+import io.keptlog.storage.journal.FileCatalog;
+import io.keptlog.storage.journal.FileOffsetStore;
+import io.keptlog.storage.log.LogManager;
+import io.micrometer.core.instrument.MeterRegistry;
+import java.time.InstantSource;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.springframework.context.SmartLifecycle;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+
+/** The archive of a single node. Without {@code keptlog.archive.url}, no thread is started and the S3 client is not loaded. */
+@Configuration(proxyBeanMethods = false)
+class ArchiveConfiguration {
+    /** After the web server has finished its requests, and before {@link ServerLifecycle} closes the store. */
+    private static final int LAST_COMMIT_PHASE = 1;
+
+    /** A bean that always exists, because the definitions of beans are made before the settings are known. */
+    record MaybeArchiver(@Nullable Archiver archiver) {}
+
+    @Bean
+    MaybeArchiver archiver(
+            KeptlogProperties properties,
+            Optional<DataDirectory> data,
+            Optional<FileCatalog> catalog,
+            Optional<FileOffsetStore> offsets,
+            Optional<LogManager> logs,
+            RecoveryReports reports,
+            MeterRegistry registry,
+            InstantSource clock) {
+        KeptlogProperties.Archiving given = properties.archive();
+        if (given.url() == null) {
+            return new MaybeArchiver(null);
+        }
+        var settings = new ArchiveSettings(
+                ArchiveUrl.parse(given.url()),
+                given.interval(),
+                given.keep(),
+                given.rate().toBytes(),
+                given.verifyRate().toBytes(),
+                given.verifyEvery(),
+                given.singleWriter());
+        var source = new ServerSource(
+                data.orElseThrow(), catalog.orElseThrow(), offsets.orElseThrow(), logs.orElseThrow(), reports, clock);
+        var archiver = new Archiver(
+                settings, source, logs.orElseThrow(), source.dataDir().toFile().getTotalSpace(), clock);
+        ArchiveMeters.watch(registry, archiver::status);
+        return new MaybeArchiver(archiver);
+    }
+
+    @Bean
+    ArchiveService archiveService(MaybeArchiver maybe, KeptlogProperties properties) {
+        return new ArchiveService(maybe.archiver, properties.archive().writeTimeout());
+    }
+
+    @Bean
+    SmartLifecycle archiveLifecycle(MaybeArchiver maybe) {
+        return new Step(LAST_COMMIT_PHASE, maybe.archiver, true);
+    }
+
+    /** Before the web server, which would wait for the writers that wait for the archive. */
+    @Bean
+    SmartLifecycle archiveWaitersLifecycle(MaybeArchiver maybe) {
+        return new Step(Integer.MAX_VALUE, maybe.archiver, false);
+    }
+
+    private static final class Step implements SmartLifecycle {
+        private final int phase;
+        private final @Nullable Archiver archiver;
+        private final boolean whole;
+        private volatile boolean running;
+
+        /** @param whole whether this step starts and closes the archiver, or only ends the waits */
+        Step(int phase, @Nullable Archiver archiver, boolean whole) {
+            this.phase = phase;
+            this.archiver = archiver;
+            this.whole = whole;
+        }
+
+        @Override
+        public void start() {
+            running = true;
+            if (archiver != null && whole) {
+                archiver.start();
+            }
+        }
+
+        @Override
+        public void stop() {
+            running = false;
+            if (archiver != null && whole) {
+                archiver.close();
+            } else if (archiver != null) {
+                archiver.endWaits();
+            }
+        }
+
+        @Override
+        public boolean isRunning() {
+            return running;
+        }
+
+        @Override
+        public int getPhase() {
+            return phase;
+        }
+    }
+}

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.storage;
+
+import io.keptlog.domain.ArchiveStatus;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability.AtRisk;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
+
+/** The second place of a single node, as the services see it. Thread-safe; only {@link #await} waits. */
+public interface Archive {
+    /** Everything before this offset is in a commit that the store has confirmed, or was deleted. 0 while the archive has not been read. */
+    long archivedEnd(PartitionRef ref, long incarnation);
+
+    /**
+     * Waits until {@link #archivedEnd} reaches the end of these messages.
+     *
+     * @return false at the deadline, or as soon as it is clear that it will not: the server stops, or they were deleted first
+     */
+    boolean await(PartitionRef ref, long incarnation, long fromOffset, long endOffset, Deadline deadline);
+
+    /** The messages of a partition that are not in the archive. */
+    AtRisk behind(PartitionLog log);
+
+    /** Retention may delete the messages before this offset: those that are archived, or all of them when the disk is nearly full. */
+    long deletableEnd(PartitionSpec partition);
+
+    ArchiveStatus status();
+}

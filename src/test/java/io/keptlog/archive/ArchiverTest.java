@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.keptlog.archive.format.ArchiveMarker;
+import io.keptlog.archive.store.ArchiveUrl;
+import io.keptlog.archive.store.ObjectStore;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.StoreNode;
+import io.keptlog.storage.file.SimulatedFiles;
+import io.keptlog.system.harness.Await;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.CountDownLatch;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The archiver of a running server, on a directory. */
+class ArchiverTest {
+    private static final Duration PATIENCE = Duration.ofMinutes(2);
+
+    @Test
+    void whileItsDirectoryIsAwayRetentionWaitsUntilTheDiskIsNearlyFullAndTheHoleIsShown(@TempDir Path directory)
+            throws IOException {
+        Path nas = directory.resolve("nas");
+        var url = new ArchiveUrl.Directory(nas);
+        long diskBytes = 1 << 30;
+        var files = new SimulatedFiles(1, SimulatedFiles.Options.HARSH.withSpace(diskBytes));
+        try (ObjectStore store = url.open();
+                var machine = new Machine(store, files)) {
+            assertThat(ArchiveMarker.init(store)).isTrue();
+            PartitionLog log = machine.create();
+            PartitionSpec spec = log.spec();
+            var settings =
+                    new ArchiveSettings(url, Duration.ofMillis(50), Machine.KEEP, 0, 1 << 30, Machine.KEEP, false);
+            try (var archiver =
+                    new Archiver(settings, machine.source(), machine.node.store, diskBytes, machine.clock)) {
+                assertThat(archiver.status().protects()).isFalse();
+                archiver.start();
+                machine.append(0, 5);
+                long archived = log.status().endOffset();
+                assertThat(archiver.await(spec.ref(), spec.incarnation(), 0, archived, Deadline.in(PATIENCE)))
+                        .isTrue();
+                Await.until("it is verified", PATIENCE, () -> archiver.status().lastVerified() != null);
+
+                Files.move(nas, directory.resolve("away"));
+                Files.createDirectory(nas);
+                machine.append(0, 40);
+                long end = log.status().endOffset();
+                Await.until("it fails", PATIENCE, () -> archiver.status().isStuck());
+                assertThat(archiver.behind(log).messages()).isEqualTo(end - archived);
+                assertThat(archiver.deletableEnd(spec)).isEqualTo(archived);
+                assertThat(nas)
+                        .as("nothing is written below an empty mount point")
+                        .isEmptyDirectory();
+
+                files.setSpace(files.usedBytes() + diskBytes / 11);
+                StoreNode.persist(log);
+                assertThat(log.deleteSegments(archiver.deletableEnd(spec), Gap.Reason.RETENTION))
+                        .isNotEmpty();
+                Await.until(
+                        "the hole is shown", PATIENCE, () -> archiver.status().holes() == 1);
+
+                Files.delete(nas);
+                Files.move(directory.resolve("away"), nas);
+                assertThat(archiver.await(spec.ref(), spec.incarnation(), end - 1, end, Deadline.in(PATIENCE)))
+                        .isTrue();
+                assertThat(archiver.await(
+                                spec.ref(), spec.incarnation(), archived, archived + 1, Deadline.in(PATIENCE)))
+                        .as("in the hole")
+                        .isFalse();
+                assertThat(archiver.status().problems()).anyMatch(problem -> problem.contains("retention deleted"));
+                machine.append(0, 1);
+            }
+        }
+    }
+
+    @Test
+    void aLimitSpacesTheUploads() throws IOException {
+        var stopped = new CountDownLatch(1);
+        var pace = new Pace(1_000, stopped);
+        long start = System.nanoTime();
+        pace.before(50);
+        pace.before(1_000_000);
+        assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThanOrEqualTo(Duration.ofMillis(50));
+        stopped.countDown();
+        assertThatThrownBy(() -> pace.before(1)).isInstanceOf(InterruptedIOException.class);
+    }
+}

@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.keptlog.archive.commit.RefusedException;
+import io.keptlog.archive.commit.Throttle;
+import io.keptlog.archive.format.ArchiveMarker;
+import io.keptlog.archive.format.Commit;
+import io.keptlog.archive.format.Commits;
+import io.keptlog.archive.format.DataObject;
+import io.keptlog.archive.format.Manifest;
+import io.keptlog.archive.restore.Restore;
+import io.keptlog.archive.restore.RestoreRequest;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.storage.file.SimulatedFiles;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.NavigableMap;
+import java.util.Set;
+import java.util.TreeMap;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Repacking, clean-up and verification, over days. */
+class HousekeepingTest {
+    private final MemoryStore store = MemoryStore.initialised();
+    private final Machine machine = new Machine(store);
+    private final NavigableMap<Instant, Machine.Contents> moments = new TreeMap<>();
+
+    @BeforeEach
+    void createTwoPartitions() {
+        machine.create();
+        machine.create();
+    }
+
+    @AfterEach
+    void close() throws IOException {
+        machine.close();
+    }
+
+    /** Six hours. Partition 0 keeps only its newest segment, and partition 1 everything. */
+    private void work() throws IOException {
+        machine.pass(Duration.ofHours(6));
+        machine.append(0, 3);
+        machine.append(1, 1);
+        machine.committer.repackAll();
+        machine.log(0).deleteSegments(machine.archivedEnd(0), Gap.Reason.RETENTION);
+        Machine.Contents contents = machine.commit();
+        moments.put(machine.now.get(), contents);
+    }
+
+    private void requireKeptMoments() throws IOException {
+        for (var moment : moments.tailMap(moments.floorKey(machine.now.get().minus(Machine.KEEP)))
+                .entrySet()) {
+            assertThat(Machine.restored(store, Machine.until(moment.getKey()))).isEqualTo(moment.getValue());
+        }
+        assertThat(ArchiveCheck.run(store, Restore.Listener.NONE).findings()).isEmpty();
+    }
+
+    private Manifest newest() throws IOException {
+        return new Commits(store).state(new Commits(store).span().newest()).manifest();
+    }
+
+    @Test
+    void mixedObjectsBecomeOnePackADayAndOnlyWhatNoKeptCommitNeedsIsDeleted() throws IOException {
+        for (int round = 0; round < 24; round++) {
+            work();
+            machine.committer.clean(Throttle.NONE);
+            assertThat(machine.committer.problems()).isEmpty();
+            assertThat(newest().mixed()).hasSizeLessThanOrEqualTo(4);
+        }
+        assertThat(newest().logs().get(new PartitionRef(0, 1, 0)).packs()).hasSize(5);
+        assertThat(store.keys(Commit.PREFIX)).as("three days of them").hasSizeBetween(12, 13);
+        requireKeptMoments();
+
+        machine.pass(Duration.ofDays(1));
+        machine.committer.repackAll();
+        machine.commit();
+        machine.pass(Duration.ofDays(400));
+        machine.committer.clean(Throttle.NONE);
+        assertThat(store.keys(Commit.PREFIX)).hasSize(1);
+        assertThat(store.keys(DataObject.PREFIX))
+                .containsExactlyInAnyOrderElementsOf(
+                        newest().objects().map(DataObject::key).toList());
+        assertThat(Machine.restored(store)).isEqualTo(moments.lastEntry().getValue());
+    }
+
+    @Test
+    void aKillAtAnyRequestOfARepackingOrACleanUpLosesNothing() throws IOException {
+        for (int round = 0; round < 14; round++) {
+            work();
+        }
+        for (int step = 0; ; step += 3) {
+            machine.pass(Duration.ofHours(21));
+            store.dieAt(step);
+            try {
+                machine.committer.repackAll();
+                machine.commit();
+                machine.committer.clean(Throttle.NONE);
+                assertThat(step).isGreaterThan(20);
+                break;
+            } catch (IOException expected) {
+                store.heal();
+            }
+            assertThat(Machine.restored(store)).isEqualTo(moments.lastEntry().getValue());
+            machine.restart();
+            work();
+            machine.committer.clean(Throttle.NONE);
+        }
+        store.heal();
+        requireKeptMoments();
+    }
+
+    @Test
+    void aClockThatWasFarBehindDoesNotExpireYoungCommits() throws IOException {
+        work();
+        work();
+        machine.pass(Duration.ofDays(-900));
+        machine.append(0, 1);
+        machine.commit();
+        machine.pass(Duration.ofDays(900));
+        work();
+        work();
+        assertThat(machine.committer.clean(Throttle.NONE)).isZero();
+    }
+
+    @Test
+    void whatVerificationFindsDamagedIsUploadedAgain() throws IOException {
+        for (int round = 0; round < 6; round++) {
+            work();
+        }
+        machine.append(1, 1);
+        Machine.Contents contents = machine.commit();
+        assertThat(machine.committer.verify(Throttle.NONE)).isTrue();
+        assertThat(machine.committer.verifiedMillis()).isEqualTo(machine.clock.millis());
+
+        store.damage(newest().logs()
+                .get(new PartitionRef(0, 1, 0))
+                .packs()
+                .getFirst()
+                .object()
+                .key());
+        store.objects.remove(newest().mixed().getLast().key());
+        store.damage(Commit.key(6));
+        assertThat(machine.committer.verify(Throttle.NONE)).isFalse();
+        assertThat(machine.committer.damagedObjects()).isEqualTo(3);
+
+        machine.committer.repackAll();
+        machine.commit();
+        assertThat(machine.committer.damagedObjects()).isZero();
+        assertThat(machine.committer.verify(Throttle.NONE)).isTrue();
+        assertThat(Machine.restored(store)).isEqualTo(contents);
+    }
+
+    @Test
+    void anArchiveThatWasEmptiedGetsEverythingAgain() throws IOException {
+        work();
+        work();
+        store.objects.keySet().retainAll(Set.of(ArchiveMarker.KEY));
+        work();
+        assertThat(Machine.restored(store)).isEqualTo(moments.lastEntry().getValue());
+    }
+
+    @Test
+    void aTakeOverOfAnEarlierMomentSurvivesCleanUpAndFencesAServerThatSleptThroughIt() throws IOException {
+        for (int round = 0; round < 9; round++) {
+            work();
+        }
+        var files = new SimulatedFiles(7);
+        new Restore(
+                        store,
+                        files,
+                        machine.clock,
+                        new RestoreRequest(Machine.DATA, moments.firstKey(), null, false, true),
+                        Restore.Listener.NONE)
+                .run();
+        try (var heir = new Machine(store, files)) {
+            heir.now.set(machine.now.get().plus(Duration.ofDays(2)));
+            assertThat(heir.commit()).isEqualTo(moments.firstEntry().getValue());
+            assertThat(heir.committer.clean(Throttle.NONE)).isPositive();
+            assertThat(Machine.restored(store)).isEqualTo(moments.firstEntry().getValue());
+
+            heir.pass(Duration.ofDays(9));
+            heir.committer.clean(Throttle.NONE);
+            assertThat(store.keys(Commit.PREFIX))
+                    .as("the old server's next number is free again")
+                    .doesNotContain(Commit.key(10));
+            machine.now.set(heir.now.get());
+            assertThat(machine.committer.clean(Throttle.NONE)).isZero();
+            assertThatThrownBy(this::work).isInstanceOf(RefusedException.class);
+            assertThat(Machine.restored(store)).isEqualTo(moments.firstEntry().getValue());
+        }
+    }
+}
