@@ -3,22 +3,18 @@ package io.keptlog.cli;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
-import io.keptlog.cli.client.ServerClient;
 import io.keptlog.cli.terminal.Output;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
@@ -256,13 +252,6 @@ class ServerCommandsTest {
         reply("wait=", 403, "{}");
         reply("value=", 200, "{'epoch': 7, 'messages': []}");
         assertThat(run(FOLLOW + "1 --no-store")).isEqualTo(new Run(0, "rain\n", ""));
-    }
-
-    @Test
-    void aReplyThatNeverEndsIsGivenUp() {
-        var reply = new CompletableFuture<String>();
-        assertThatIOException().isThrownBy(() -> ServerClient.whole(reply, Duration.ZERO));
-        assertThat(reply).isCancelled();
     }
 
     @Test

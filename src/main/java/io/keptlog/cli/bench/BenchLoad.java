@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.bench;
 
-import io.keptlog.cli.client.Answer;
 import io.keptlog.cli.client.ServerClient;
-import io.keptlog.cli.client.ServerRefused;
+import io.keptlog.client.internal.Answer;
+import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.time.Duration;

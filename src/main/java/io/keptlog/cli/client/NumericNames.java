@@ -3,6 +3,7 @@ package io.keptlog.cli.client;
 
 import io.keptlog.cli.terminal.Misuse;
 import io.keptlog.cli.terminal.Output;
+import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import org.jspecify.annotations.Nullable;

@@ -12,8 +12,6 @@ import java.util.stream.Stream;
 
 /** Prints each of the server's warnings once, because a command may repeat a request for days. Thread-safe. */
 final class ServerWarnings {
-    static final String HEADER = "Keptlog-Warning";
-
     private static final int SHOWN_MAX = 100;
     /** A proxy may join several with commas. */
     private static final Pattern WARNING = Pattern.compile("([\\w.-]+)(?:\\s*;\\s*reason=\"([^\"]*)\")?");

@@ -2,6 +2,7 @@
 package io.keptlog.cli.client;
 
 import io.keptlog.cli.terminal.Impossible;
+import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.util.stream.IntStream;

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.consume;
 
-import io.keptlog.cli.client.Backoff;
+import io.keptlog.client.internal.Retry;
 import io.keptlog.cli.client.ConsumerName;
 import io.keptlog.cli.client.ServerClient;
 import io.keptlog.cli.client.ServerCommand;
-import io.keptlog.cli.client.ServerRefused;
 import io.keptlog.cli.client.TopicName;
-import io.keptlog.cli.consume.Follower.Request;
 import io.keptlog.cli.terminal.Misuse;
 import io.keptlog.cli.terminal.StandardOutput;
+import io.keptlog.client.internal.Backoff;
+import io.keptlog.client.internal.PartitionCursor;
+import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -90,14 +91,14 @@ public final class ConsumeCommand extends ServerCommand {
 
     /** The partitions take turns. */
     private void readToTheEnd(ServerClient client, int[] partitions) throws IOException, InterruptedException {
-        List<PartitionReader> readers = new ArrayList<>();
+        List<PartitionCursor> readers = new ArrayList<>();
         for (int one : partitions) {
             readers.add(reader(client, one));
         }
         ServerRefused damage = null;
         for (boolean moved = true; moved; ) {
             moved = false;
-            for (PartitionReader reader : List.copyOf(readers)) {
+            for (PartitionCursor reader : List.copyOf(readers)) {
                 try {
                     moved |= round(client, reader, false);
                 } catch (ServerRefused e) {
@@ -118,20 +119,20 @@ public final class ConsumeCommand extends ServerCommand {
     /** Returns true when the other partitions have nothing left to store either. */
     private boolean follow(ServerClient client, int partition, boolean longPolls)
             throws IOException, InterruptedException {
-        PartitionReader reader = reader(client, partition);
+        PartitionCursor reader = reader(client, partition);
         var backoff = new Backoff();
         while (toPrint.get() > 0) {
             if (round(client, reader, longPolls)) {
                 backoff.reset();
             } else if (!longPolls) {
-                backoff.pause(0);
+                backoff.pause();
             }
         }
         return toStore.get() <= 0;
     }
 
     /** Reads and prints one batch of a partition, then stores the offset. Returns whether there was a message or a gap. */
-    private boolean round(ServerClient client, PartitionReader reader, boolean wait)
+    private boolean round(ServerClient client, PartitionCursor reader, boolean wait)
             throws IOException, InterruptedException {
         int count = (int) Math.min(batch, toPrint.get());
         if (count <= 0) {
@@ -153,23 +154,23 @@ public final class ConsumeCommand extends ServerCommand {
         return shown > 0 || reader.next() != before;
     }
 
-    private <T> T request(Request<T> request) throws IOException, InterruptedException {
+    private <T> T request(Retry.Attempt<T> request) throws IOException, InterruptedException {
         if (!follow) {
-            return request.send(false);
+            return request.run(false);
         }
         return follower.retried(isRetry -> {
             connections.acquire();
             try {
-                return request.send(isRetry);
+                return request.run(isRetry);
             } finally {
                 connections.release();
             }
         });
     }
 
-    private PartitionReader reader(ServerClient client, int partition) throws IOException, InterruptedException {
+    private PartitionCursor reader(ServerClient client, int partition) throws IOException, InterruptedException {
         String start = request(isRetry -> start(client, partition));
-        return new PartitionReader(client, topic, partition, options.persisted, start);
+        return client.cursor(topic, partition, options.persisted, start);
     }
 
     /** Where to begin in a partition, as in the query of a poll. */
@@ -203,7 +204,7 @@ public final class ConsumeCommand extends ServerCommand {
     }
 
     /** Returns false if a purge or a recovery has removed the message. Its offset would skip new messages, and the next read reports that. */
-    private boolean store(ServerClient client, PartitionReader reader, long offset)
+    private boolean store(ServerClient client, PartitionCursor reader, long offset)
             throws IOException, InterruptedException {
         try {
             // Printing can take so long that the server crashes meanwhile, and gives the offset to another message.

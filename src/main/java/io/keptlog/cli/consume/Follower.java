@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.consume;
 
-import io.keptlog.cli.client.Backoff;
-import io.keptlog.cli.client.ServerRefused;
 import io.keptlog.cli.terminal.Impossible;
 import io.keptlog.cli.terminal.Output;
+import io.keptlog.client.internal.Retry;
+import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -25,38 +25,30 @@ final class Follower {
     /** The requests that are being retried. An outage lasts while there are any. */
     private int failing;
 
-    interface Request<T> {
-        /** A retry should not wait for messages, so that the end of the outage is reported at once. */
-        T send(boolean isRetry) throws IOException, InterruptedException;
+    /**
+     * Retries for as long as the server is busy or not reachable, unless it has never answered: then its address is probably wrong. A retry
+     * should not wait for messages, so that the end of the outage is reported at once.
+     */
+    <T> T retried(Retry.Attempt<T> request) throws IOException, InterruptedException {
+        return Retry.run(this::again, isRetry -> {
+            T reply = request.run(isRetry);
+            hasAnswered = true;
+            if (isRetry) {
+                recovered();
+            }
+            return reply;
+        });
     }
 
-    /** Retries for as long as the server is busy or not reachable, unless it has never answered: then its address is probably wrong. */
-    <T> T retried(Request<T> request) throws IOException, InterruptedException {
-        var backoff = new Backoff();
-        for (boolean isRetry = false; ; isRetry = true) {
-            try {
-                T reply = request.send(isRetry);
-                hasAnswered = true;
-                if (isRetry) {
-                    recovered();
-                }
-                return reply;
-            } catch (Impossible e) {
-                throw e;
-            } catch (IOException e) {
-                if (Thread.interrupted()) {
-                    throw new InterruptedException();
-                }
-                if (e instanceof ServerRefused refused ? !refused.isTransient() : !hasAnswered) {
-                    throw e;
-                }
-                hasAnswered = true;
-                if (!isRetry) {
-                    failed(e);
-                }
-                backoff.pause(e instanceof ServerRefused refused ? refused.retryAfterMillis() : 0);
-            }
+    private boolean again(IOException failure, boolean isFirstFailure) {
+        if (failure instanceof Impossible || !(failure instanceof ServerRefused || hasAnswered)) {
+            return false;
         }
+        hasAnswered = true;
+        if (isFirstFailure) {
+            failed(failure);
+        }
+        return true;
     }
 
     private synchronized void failed(IOException why) {

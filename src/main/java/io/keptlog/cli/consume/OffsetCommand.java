@@ -4,13 +4,13 @@ package io.keptlog.cli.consume;
 import io.keptlog.cli.client.ConsumerName;
 import io.keptlog.cli.client.ServerClient;
 import io.keptlog.cli.client.ServerCommand;
-import io.keptlog.cli.client.ServerRefused;
 import io.keptlog.cli.client.TopicName;
 import io.keptlog.cli.terminal.Impossible;
 import io.keptlog.cli.terminal.Misuse;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.Table;
+import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -122,7 +122,7 @@ public final class OffsetCommand {
         }
 
         private void skipAll(ServerClient client, int one) throws IOException, InterruptedException {
-            var reader = new PartitionReader(client, topic, one, false, "kind=last");
+            var reader = client.cursor(topic, one, false, "kind=last");
             if (!reader.read(1, 0).path("messages").isEmpty()) {
                 consumer.store(client, topic, one, reader.next() - 1, reader.context());
             }

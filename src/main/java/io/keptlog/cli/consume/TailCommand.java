@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.consume;
 
-import io.keptlog.cli.client.Answer;
 import io.keptlog.cli.client.ServerClient;
 import io.keptlog.cli.client.ServerCommand;
 import io.keptlog.cli.client.TopicName;
 import io.keptlog.cli.terminal.Misuse;
 import io.keptlog.cli.terminal.StandardOutput;
+import io.keptlog.client.internal.Answer;
+import io.keptlog.client.internal.PartitionCursor;
 import io.keptlog.domain.Quantities;
 import java.io.IOException;
 import java.time.Duration;
@@ -79,7 +80,7 @@ public final class TailCommand extends ServerCommand {
         var left = new AtomicLong(options.count());
         List<Callable<Boolean>> tasks = new ArrayList<>();
         for (int one : partitions) {
-            var reader = new PartitionReader(client, topic, one, options.persisted, start());
+            var reader = client.cursor(topic, one, options.persisted, start());
             tasks.add(() -> follow(client, reader, left));
         }
         Follower.runAll(tasks, !follow);
@@ -121,7 +122,7 @@ public final class TailCommand extends ServerCommand {
     }
 
     /** Prints one partition. Returns true when --count is reached, false at the end of the partition. */
-    private boolean follow(ServerClient client, PartitionReader reader, AtomicLong left)
+    private boolean follow(ServerClient client, PartitionCursor reader, AtomicLong left)
             throws IOException, InterruptedException {
         // A reply is limited in size, so the first may end before the newest message.
         long newest = Long.MAX_VALUE;
@@ -149,12 +150,12 @@ public final class TailCommand extends ServerCommand {
         }
     }
 
-    private JsonNode read(PartitionReader reader, int count, boolean wait) throws IOException, InterruptedException {
+    private JsonNode read(PartitionCursor reader, int count, boolean wait) throws IOException, InterruptedException {
         return follower.retried(isRetry -> reader.read(count, wait && !isRetry ? Follower.WAIT_MILLIS : 0));
     }
 
     private void sayWhereItEnds(ServerClient client, int partition) throws IOException, InterruptedException {
-        var newest = new PartitionReader(client, topic, partition, options.persisted, "kind=last");
+        var newest = client.cursor(topic, partition, options.persisted, "kind=last");
         boolean empty = read(newest, 1, false).path("messages").isEmpty();
         System.err.println("Partition " + partition + " has nothing from " + from + " on: it "
                 + (empty ? "is empty." : "ends at offset " + (newest.next() - 1) + ".")

@@ -2,10 +2,8 @@
 package io.keptlog.cli.produce;
 
 import io.keptlog.cli.client.Acks;
-import io.keptlog.cli.client.Answer;
 import io.keptlog.cli.client.ServerClient;
 import io.keptlog.cli.client.ServerCommand;
-import io.keptlog.cli.client.ServerRefused;
 import io.keptlog.cli.client.TopicName;
 import io.keptlog.cli.client.UserHeaders;
 import io.keptlog.cli.terminal.Impossible;
@@ -16,6 +14,9 @@ import io.keptlog.cli.terminal.Progress;
 import io.keptlog.cli.terminal.StopSignal;
 import io.keptlog.cli.terminal.Terminal;
 import io.keptlog.cli.terminal.Time;
+import io.keptlog.client.internal.Answer;
+import io.keptlog.client.internal.Retry;
+import io.keptlog.client.internal.ServerRefused;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.Offsets;
 import java.io.EOFException;
@@ -224,7 +225,7 @@ public final class ProduceCommand extends ServerCommand {
 
     private Map<String, String> anyPartition(ServerClient client) throws IOException, InterruptedException {
         try {
-            int count = ProducerRetry.retried(retryFor.toNanos(), () -> topic.partitionCount(client));
+            int count = Retry.run(Producer.retries(retryFor), isRetry -> topic.partitionCount(client));
             if (count == 0) {
                 throw new Impossible("Topic " + topic + " has no partitions. " + TopicName.NO_PARTITIONS);
             }

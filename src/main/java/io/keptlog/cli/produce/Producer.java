@@ -2,15 +2,18 @@
 package io.keptlog.cli.produce;
 
 import io.keptlog.cli.client.ServerClient;
-import io.keptlog.cli.client.ServerRefused;
+import io.keptlog.cli.terminal.Output;
+import io.keptlog.client.internal.Retry;
+import io.keptlog.client.internal.Sequence;
+import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.concurrent.ThreadLocalRandom;
 import tools.jackson.databind.JsonNode;
 
 /**
@@ -21,9 +24,8 @@ final class Producer {
     private final ServerClient client;
     private final String path;
     private final Map<String, String> headers;
-    private final long retryNanos;
-    private final String id = Long.toString(ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE));
-    private long sent;
+    private final Duration retryFor;
+    private final Sequence sequence = new Sequence();
 
     /**
      * @param path of the topic's messages, with the query
@@ -33,7 +35,7 @@ final class Producer {
         this.client = client;
         this.path = path;
         this.headers = headers;
-        this.retryNanos = retryNanos;
+        this.retryFor = Duration.ofNanos(retryNanos);
     }
 
     /**
@@ -50,19 +52,29 @@ final class Producer {
             all.remove("Keptlog-Key");
             all.remove("Keptlog-Partition");
         }
-        all.put("Keptlog-Producer-Id", id);
-        all.put("Keptlog-Producer-Epoch", "0");
-        all.put("Keptlog-Producer-Sequence", Long.toString(sent));
+        sequence.stamp(all);
         try {
-            JsonNode reply = ProducerRetry.retried(
-                    retryNanos, () -> client.send("POST", path, BodyPublishers.ofByteArray(body), all)
+            JsonNode reply = Retry.run(
+                    retries(retryFor), isRetry -> client.send("POST", path, BodyPublishers.ofByteArray(body), all)
                             .json());
-            sent += messages;
+            sequence.advance(messages);
             return reply.path("confirmations").path(0);
         } catch (ServerRefused e) {
-            sent += e.storedLines();
+            sequence.advance(e.storedLines());
             throw e;
         }
+    }
+
+    /** Retries for a time, and says so if the server is not reachable. */
+    static Retry.Policy retries(Duration time) {
+        Retry.Policy inTime = Retry.within(time);
+        return (failure, isFirstFailure) -> {
+            boolean again = inTime.again(failure, isFirstFailure);
+            if (again && isFirstFailure && !(failure instanceof ServerRefused)) {
+                System.err.println(Output.reason(failure) + " Retrying for " + time.toSeconds() + " s.");
+            }
+            return again;
+        };
     }
 
     /** The partition or key of the request headers, as a JSON body names it. */
@@ -84,6 +96,6 @@ final class Producer {
 
     /** The number of stored messages. */
     long sent() {
-        return sent;
+        return sequence.next();
     }
 }

@@ -8,7 +8,7 @@ import com.sun.net.httpserver.HttpServer;
 import io.keptlog.cli.Commands;
 import io.keptlog.cli.client.Credentials;
 import io.keptlog.cli.client.ServerClient;
-import io.keptlog.cli.client.ServerRefused;
+import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -1,30 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.keptlog.cli.consume;
+package io.keptlog.client.internal;
 
-import io.keptlog.cli.client.Backoff;
-import io.keptlog.cli.client.ServerClient;
-import io.keptlog.cli.client.ServerRefused;
-import io.keptlog.cli.client.TopicName;
-import io.keptlog.cli.terminal.Impossible;
 import java.io.IOException;
 import java.net.HttpURLConnection;
-import java.net.http.HttpRequest.BodyPublishers;
-import java.util.Map;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
 /**
- * Reads one partition in order and remembers the next offset, so that reading continues there after a failure. It sends the epoch of the
+ * Reads one partition through the messages API, whose offsets and contexts a consumer can store. It reads in order and remembers the next offset, so that reading continues there after a failure. It sends the epoch of the
  * previous reply, so that the server reports messages which a recovery removed as a gap, and its context, so that a purge is
  * noticed. For one thread.
  */
-final class PartitionReader {
+public final class PartitionCursor {
     private static final int WAIT_SHARE = 2;
     private static final long MILLIS_PER_SECOND = 1_000;
 
-    private final ServerClient client;
-    private final TopicName topic;
+    private final Transport transport;
+    private final Duration timeout;
+    private final Listener listener;
     private final String messages;
     private final int partition;
     private final boolean persistedOnly;
@@ -35,30 +30,46 @@ final class PartitionReader {
     private boolean hasReply;
     private long next;
 
+    public interface Listener {
+        /** The partition was purged or recreated, and the cursor continues with its first message. */
+        void purged();
+
+        /** The error for a partition that was there and no longer is. */
+        IOException gone();
+    }
+
     /**
-     * @param start where to begin, as in the query of a poll: kind=first, kind=last, kind=offset&value=7 …
+     * @param timeout of each request, including its wait
+     * @param start where to begin, as in the query of a poll: {@code kind=first}, {@code kind=last}, {@code kind=offset&value=7} …
      */
-    PartitionReader(ServerClient client, TopicName topic, int partition, boolean persistedOnly, String start) {
-        this.client = client;
-        this.topic = topic;
-        this.messages = topic.path() + "/messages?partition_id=" + partition + "&";
+    public PartitionCursor(
+            Transport transport,
+            Duration timeout,
+            String topicPath,
+            int partition,
+            boolean persistedOnly,
+            String start,
+            Listener listener) {
+        this.transport = transport;
+        this.timeout = timeout;
+        this.listener = listener;
+        this.messages = topicPath + "/messages?partition_id=" + partition + "&";
         this.partition = partition;
         this.persistedOnly = persistedOnly;
         this.start = start;
     }
 
-    int partition() {
+    public int partition() {
         return partition;
     }
 
     /** The incarnation of the partition that was read last; null before the first reply. */
-    @Nullable
-    JsonNode context() {
+    public @Nullable JsonNode context() {
         return context;
     }
 
     /** The offset after the last message read. */
-    long next() {
+    public long next() {
         return next;
     }
 
@@ -71,14 +82,14 @@ final class PartitionReader {
      *     context of a reply, it would not notice a purge or a recovery in the meantime
      * @return the reply of the poll
      */
-    JsonNode read(int count, long waitMillis) throws IOException, InterruptedException {
+    public JsonNode read(int count, long waitMillis) throws IOException, InterruptedException {
         try {
             return poll(count, hasReply ? waitMillis : 0);
         } catch (ServerRefused e) {
             if (!e.isPurged()) {
                 throw e;
             }
-            System.err.println("Partition " + partition + ": purged or recreated, continuing with its first message");
+            listener.purged();
             start = "kind=first";
             next = 0;
             epoch = null;
@@ -89,7 +100,7 @@ final class PartitionReader {
     }
 
     /** Whether a recovery has removed messages that this reader has seen. Does not move the reader. */
-    boolean wasCut() throws IOException, InterruptedException {
+    public boolean wasCut() throws IOException, InterruptedException {
         try {
             return isCut(send(1, 0).path("gap"));
         } catch (ServerRefused e) {
@@ -109,16 +120,14 @@ final class PartitionReader {
         String query = start
                 + "&count=" + count
                 + (epoch == null ? "" : "&epoch=" + epoch)
-                + (context == null ? "" : "&context=" + ServerClient.encoded(context.toString()))
+                + (context == null ? "" : "&context=" + Request.encoded(context.toString()))
                 + (persistedOnly ? "&visibility=persisted" : "")
                 + (waitMillis > 0 ? "&wait=" + waitMillis / MILLIS_PER_SECOND + "s" : "");
         try {
-            return client.send("GET", messages + query, BodyPublishers.noBody(), Map.of())
-                    .json();
+            return transport.send(Request.of("GET", messages + query, timeout)).json();
         } catch (ServerRefused e) {
             if (hasReply && e.status() == HttpURLConnection.HTTP_NOT_FOUND) {
-                throw new Impossible("Partition " + partition + " of " + topic
-                        + " is gone. It was deleted, or its topic or stream was deleted or renamed.");
+                throw listener.gone();
             }
             throw e;
         }
@@ -134,7 +143,7 @@ final class PartitionReader {
             backoff.reset();
         } else if (waitMillis > 0
                 && System.nanoTime() - begin < TimeUnit.MILLISECONDS.toNanos(waitMillis) / WAIT_SHARE) {
-            backoff.pause(0);
+            backoff.pause();
         }
         return reply;
     }

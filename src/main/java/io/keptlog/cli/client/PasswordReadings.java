@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli.client;
+
+import io.keptlog.client.internal.Answer;
+import io.keptlog.client.internal.Authenticator;
+import io.keptlog.client.internal.Request;
+import java.io.IOException;
+import java.util.List;
+import java.util.Set;
+
+/** Repeats a request with the other readings of the password, until one of them has been accepted. Thread-safe. */
+final class PasswordReadings implements Authenticator {
+    /** A wrong password, and one after too many failed logins. The server has done nothing for such a request. */
+    private static final Set<Integer> NOT_LOGGED_IN = Set.of(401, 429);
+
+    private final ServerWarnings warnings;
+    private volatile Credentials credentials;
+
+    PasswordReadings(Credentials credentials, ServerWarnings warnings) {
+        this.credentials = credentials;
+        this.warnings = warnings;
+    }
+
+    @Override
+    public Answer send(Request request, Server server) throws IOException, InterruptedException {
+        Credentials tried = credentials;
+        Answer first = server.exchange(request, tried.header());
+        if (!NOT_LOGGED_IN.contains(first.status())) {
+            keepIfAccepted(tried, tried.header(), first);
+            return first;
+        }
+        for (String other : tried.otherHeaders()) {
+            Answer answer = server.exchange(request, other);
+            if (!NOT_LOGGED_IN.contains(answer.status())) {
+                keepIfAccepted(tried, other, answer);
+                return answer;
+            }
+        }
+        return first;
+    }
+
+    private void keepIfAccepted(Credentials tried, String header, Answer answer) {
+        if (tried.otherHeaders().isEmpty() || !answer.isSuccess()) {
+            return;
+        }
+        credentials = new Credentials(header, tried.origin(), List.of());
+        if (!header.equals(tried.header())) {
+            warnings.once("the stored password includes invisible characters, such as a byte order mark or a line end."
+                    + " Set it again to remove them. " + tried.origin());
+        }
+    }
+
+    @Override
+    public String origin() {
+        return credentials.origin();
+    }
+}
