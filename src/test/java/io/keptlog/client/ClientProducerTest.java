@@ -68,6 +68,14 @@ class ClientProducerTest extends ClientFixture {
     }
 
     @Test
+    void aBodyOfManyChunksArrivesWhole() {
+        byte[] payload = new byte[700_001];
+        new Random(1).nextBytes(payload);
+        store(List.of(Message.of(payload)));
+        assertThat(stored().getFirst().payload()).isEqualTo(payload);
+    }
+
+    @Test
     void hashesKeysAsTheServerDoes() {
         var random = new Random(1);
         for (int length = 0; length < 100; length++) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.consume;
 
-import io.keptlog.client.internal.Retry;
 import io.keptlog.cli.client.ConsumerName;
 import io.keptlog.cli.client.ServerClient;
 import io.keptlog.cli.client.ServerCommand;
@@ -10,6 +9,7 @@ import io.keptlog.cli.terminal.Misuse;
 import io.keptlog.cli.terminal.StandardOutput;
 import io.keptlog.client.internal.Backoff;
 import io.keptlog.client.internal.PartitionCursor;
+import io.keptlog.client.internal.Retry;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.util.ArrayList;

@@ -10,7 +10,6 @@ import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.lang.System.Logger.Level;
 import java.net.HttpURLConnection;
-import java.net.http.HttpRequest.BodyPublishers;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -146,8 +145,7 @@ final class PartitionSender implements Runnable {
         sequence.stamp(headers);
         long leftNanos = batch.get(batch.size() - 1).deadlineNanos - System.nanoTime();
         long timeoutNanos = Math.min(shared.connection().requestTimeout().toNanos(), Math.max(leftNanos, LOOK_NANOS));
-        return new Request(
-                "POST", path, headers, BodyPublishers.ofByteArray(Pending.body(batch)), Duration.ofNanos(timeoutNanos));
+        return new Request("POST", path, headers, new BatchBody(batch), Duration.ofNanos(timeoutNanos));
     }
 
     private void confirm(List<Pending> batch, JsonNode confirmation) throws IOException {

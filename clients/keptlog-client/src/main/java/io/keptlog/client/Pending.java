@@ -4,7 +4,6 @@ package io.keptlog.client;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.nio.ByteBuffer;
 import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -12,12 +11,9 @@ import tools.jackson.core.io.JsonStringEncoder;
 
 /** A message from {@link Producer#send} to its receipt. The sending thread encodes it, so that encoding overlaps with requests. */
 final class Pending {
-    static final String BODY_TYPE = "application/vnd.keptlog.events+json";
     /** About what the objects of a message take besides its bytes. */
     private static final int OVERHEAD_BYTES = 160;
 
-    private static final byte[] BODY_START = "{\"events\":[".getBytes(US_ASCII);
-    private static final byte[] BODY_END = "]}".getBytes(US_ASCII);
     private static final byte[] EVENT_START = "{\"base64\":\"".getBytes(US_ASCII);
     private static final byte[] PLAIN_EVENT_END = "\"}".getBytes(US_ASCII);
 
@@ -79,18 +75,10 @@ final class Pending {
         return bodyBytes() + OVERHEAD_BYTES;
     }
 
-    static byte[] body(List<Pending> batch) {
-        int length = BODY_START.length + BODY_END.length - (batch.isEmpty() ? 0 : 1);
-        for (Pending one : batch) {
-            length += one.bodyBytes();
-        }
-        ByteBuffer body = ByteBuffer.allocate(length).put(BODY_START);
-        for (Pending one : batch) {
-            if (body.position() > BODY_START.length) {
-                body.put((byte) ',');
-            }
-            body.put(EVENT_START).put(one.base64).put(one.end);
-        }
-        return body.put(BODY_END).array();
+    /** Adds the pieces of its JSON. */
+    void addTo(List<byte[]> body) {
+        body.add(EVENT_START);
+        body.add(base64);
+        body.add(end);
     }
 }

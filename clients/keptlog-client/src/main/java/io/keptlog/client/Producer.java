@@ -51,7 +51,7 @@ public final class Producer implements AutoCloseable {
                 threads,
                 (sender, stopped) -> abort());
         pool.allowCoreThreadTimeOut(true);
-        Map<String, String> headers = new HashMap<>(Map.of("Content-Type", Pending.BODY_TYPE));
+        Map<String, String> headers = new HashMap<>(Map.of("Content-Type", BatchBody.TYPE));
         if (settings.durability == Durability.PERSISTED) {
             headers.put("Keptlog-Durability", settings.durability.wireName());
         }

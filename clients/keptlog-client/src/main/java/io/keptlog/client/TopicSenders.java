@@ -5,7 +5,6 @@ import io.keptlog.client.internal.Answer;
 import io.keptlog.client.internal.Request;
 import io.keptlog.client.internal.Retry;
 import java.net.HttpURLConnection;
-import java.net.http.HttpRequest.BodyPublishers;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -38,12 +37,7 @@ final class TopicSenders {
             Duration timeout = Duration.ofNanos(
                     Math.min(leftNanos, shared.connection().requestTimeout().toNanos()));
             return shared.connection()
-                    .send(new Request(
-                            "POST",
-                            path + "/events",
-                            shared.headers(),
-                            BodyPublishers.ofByteArray(Pending.body(List.of())),
-                            timeout));
+                    .send(new Request("POST", path + "/events", shared.headers(), new BatchBody(List.of()), timeout));
         });
         if (!learn(answer)) {
             throw new KeptlogException(
