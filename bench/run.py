@@ -10,6 +10,7 @@
 The first column is target/keptlog.jar. Beside it run a plain servlet in the same Tomcat, which is the most that this machine and this web server can
 do, and what the options name: another build, Electric's server (cargo install durable-streams), Apache Iggy, and Redis.
 A second table shows varied JSON logs with each stored_compression: their bytes on disk, and the rate that a disk of 125 MB/s would allow.
+A third shows the Java client beside wrk; --only 'Java client' measures nothing else.
 The tables are also written to target/bench.md. --short measures the rows of docs/performance.md, in about seven minutes.
 With --start, it measures the time until the server is ready, and its first seconds under load. A keptlog.aot beside a jar is used as its cache.
 Needs wrk, a JDK 25 and an otherwise idle machine. The load generator takes a part of that machine, so only the ratios mean something.
@@ -346,6 +347,35 @@ class RedisLoad:
         return Result(self.rate, float(row["p99_latency_ms"]), (self.server.processor_seconds() - before) / requests * 1e6)
 
 
+class ClientLoad:
+    """The Java client of a server's jar, in a JVM that stays warm between rounds. Its rate is in messages."""
+
+    def __init__(self, server: Keptlog, jar: str, path: str, size: int, threads: int, waits: bool) -> None:
+        self.server, self.threads = server, threads
+        unpacked = pathlib.Path(server.directory, "client")
+        with zipfile.ZipFile(jar) as packed:
+            packed.extractall(unpacked, [name for name in packed.namelist() if re.search(r"/io/keptlog/client/|/lib/(jackson|jspecify)", name)])
+        _, _, stream, _, topic, _ = path.split("/")
+        self.process = subprocess.Popen(
+            [JAVA, "-Xmx1g", "-cp", f"{unpacked}/BOOT-INF/classes:{unpacked}/BOOT-INF/lib/*", str(HERE / "ClientLoad.java"),
+             server.url, stream, topic, str(size), "wait" if waits else "no-wait"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        print(server.authorization.split()[1], file=self.process.stdin, flush=True)
+
+    def run(self, _connections: int, seconds: int) -> "Result":
+        assert self.process.stdout
+        before = self.server.processor_seconds()
+        print(self.threads, seconds, file=self.process.stdin, flush=True)
+        line = self.process.stdout.readline()
+        if not line:
+            raise SystemExit("The Java client has failed.")
+        messages, took = map(float, line.split())
+        return Result(messages / took, 0, (self.server.processor_seconds() - before) / max(1, messages) * 1e6)
+
+    def close(self) -> None:
+        self.process.terminate()
+        self.process.communicate()
+
+
 class Result:
     def __init__(self, rate, p99_ms, cpu_us):
         self.rate, self.p99_ms, self.cpu_us = rate, p99_ms, cpu_us
@@ -412,6 +442,28 @@ def measure_logs(keptlog: Keptlog, peer: DurableStreams | None, seconds: int, ro
             f"| written B a log | logs/s at 125 MB/s, calculated | : {last[0]} |", "|---" * 8 + "|",
             *(f"| {name} | {rate:.0f} | {cpu:.0f} | {stored:.0f} | {stored / last[3]:.2f} | {written:.0f} | {slow:.0f} | {slow / last[5]:.2f} |"
               for name, rate, cpu, stored, written, slow in rows)]
+
+
+def measure_client(keptlog: Keptlog, peer: DurableStreams | None, jar: str, seconds: int, rounds: int, warm_up: int, more_max: int) -> list[str]:
+    """One table of the Java client beside wrk, which sends the requests that it is given."""
+    table = ["| persisted | sender | messages/s | server's processor µs a message | rate, Java client : this |", "|---" * 5 + "|"]
+    for count, size, threads, connections in ((1, 1024, 64, 64), (1000, MESSAGE_BYTES, 1, 16)):
+        waits = count == 1
+        path = keptlog.topic("persisted")
+        with contextlib.closing(ClientLoad(keptlog, jar, path, size, threads, waits)) as client:
+            by_hand = f"wrk, {connections} connections, " + ("does not batch" if waits else f"batches of {count}")
+            loads: dict[str, ClientLoad | Load] = {
+                "Java client, batches by itself": client,
+                f"{by_hand}, to Keptlog": Load(keptlog, "POST", path, keptlog.batch(count, size), "application/json")}
+            if peer and waits:
+                loads[f"{by_hand}, to {peer.name}"] = peer.produce(count, size, "persisted")
+            results = measure(loads, connections, seconds, rounds, warm_up, more_max)
+        what = f"{size} B, " + (f"{threads} threads that wait for each receipt" if waits else "one thread that does not wait")
+        own = next(iter(results.values())).rate
+        for name, result in results.items():
+            each = 1 if loads[name] is client else count
+            table.append(f"| {what} | {name} | {result.rate * each:.0f} | {result.cpu_us / each:.1f} | {own / (result.rate * each):.2f} |")
+    return table
 
 
 def measure_start(jar, rounds):
@@ -484,6 +536,11 @@ def main():
             logs = measure_logs(servers[0], servers[-1] if options.durable_streams else None, options.seconds, options.rounds, more_max)
             print("", *logs, sep="\n")
             table += ["", *logs]
+        if re.search(options.only, "Java client"):
+            client = measure_client(servers[0], servers[-1] if options.durable_streams else None, options.jar, options.seconds, options.rounds,
+                                    first_warm_up, more_max)
+            print("", *client, sep="\n")
+            table += ["", *client]
     target = HERE.parent / "target"
     target.mkdir(exist_ok=True)
     (target / "bench.md").write_text("\n".join(table) + "\n")
