@@ -2763,6 +2763,10 @@ paths:
               description: replicated or persisted.
               schema:
                 type: string
+            Keptlog-Partitions-Count:
+              description: How many partitions the topic has.
+              schema:
+                type: integer
         "202":
           description: "Appended, without waiting for storage."
         "400":

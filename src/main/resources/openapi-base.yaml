@@ -306,6 +306,7 @@ paths:
             application/json: {schema: {$ref: "#/components/schemas/Confirmations"}}
           headers:
             Iggy-Durability: {description: replicated or persisted., schema: {type: string}}
+            Keptlog-Partitions-Count: {description: How many partitions the topic has., schema: {type: integer}}
         "202":
           description: Appended, without waiting for storage.
         "409":

@@ -163,6 +163,17 @@ class ArchitectureTest {
     }
 
     @Test
+    void theClientNeedsOnlyJavaAndJackson() {
+        holds(classes()
+                .that()
+                .resideInAPackage("io.keptlog.client..")
+                .should()
+                .onlyDependOnClassesThat()
+                .resideInAnyPackage(
+                        "io.keptlog.client..", "java..", "javax.net..", "tools.jackson..", "org.jspecify.."));
+    }
+
+    @Test
     void springStaysInItsRooms() {
         holds(noClasses()
                 .that()
