@@ -13,12 +13,14 @@
   <version>1</version>
   <dependencies>
     <dependency>
-      <groupId>org.springframework</groupId>
-      <artifactId>spring-web</artifactId>
+      <groupId>io.keptlog</groupId>
+      <artifactId>keptlog-spring-boot-starter</artifactId>
+      <version>0.1.0</version>
     </dependency>
     <dependency>
-      <groupId>tools.jackson.core</groupId>
-      <artifactId>jackson-databind</artifactId>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-starter-test</artifactId>
+      <scope>test</scope>
     </dependency>
   </dependencies>
   <build>
@@ -26,9 +28,6 @@
       <plugin>
         <groupId>org.springframework.boot</groupId>
         <artifactId>spring-boot-maven-plugin</artifactId>
-        <configuration>
-          <workingDirectory>${user.dir}</workingDirectory>
-        </configuration>
       </plugin>
     </plugins>
   </build>

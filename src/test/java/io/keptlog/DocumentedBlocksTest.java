@@ -71,9 +71,15 @@ class DocumentedBlocksTest {
                     ""),
             new Line(
                     "examples/README.md",
-                    "mvn -q -f ../examples/spring",
-                    "src/test/java/io/keptlog/system/ExamplesIT.java",
-                    "runs the same source without Maven"),
+                    "mvn -q -f examples/spring",
+                    "checks/starter.py",
+                    "packages a copy, and runs its jar"),
+            new Line(
+                    "docs/spring.md",
+                    "mvn -DskipTests install",
+                    "checks/starter.py",
+                    "installs the jar that is already built"),
+            new Line("docs/spring.md", "mvn -f clients", "checks/starter.py", "with the tests"),
             new Line(
                     "docs/api.md",
                     "target/contract/venv/bin/openapi-generator-cli generate -g java",

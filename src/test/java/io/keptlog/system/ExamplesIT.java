@@ -21,21 +21,14 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The order services of {@code examples}. Between two orders, the server is killed and started again. */
+/** The order services in bash and Python. Between two orders, the server is killed and started again. */
 @Tag("long")
 class ExamplesIT {
     private static final Path EXAMPLES = Path.of("examples").toAbsolutePath();
 
     private static final Map<String, List<String>> SERVICES = Map.of(
             "sh", List.of(EXAMPLES.resolve("orders.sh").toString()),
-            "py", List.of(EXAMPLES.resolve("orders.py").toString()),
-            "spring",
-                    List.of(
-                            ServerProcess.java(),
-                            "-XX:TieredStopAtLevel=1",
-                            "-cp",
-                            System.getProperty("java.class.path"),
-                            EXAMPLES.resolve("spring/src/main/java/Orders.java").toString()));
+            "py", List.of(EXAMPLES.resolve("orders.py").toString()));
 
     @TempDir
     Path directory;
@@ -71,8 +64,6 @@ class ExamplesIT {
                             "shipped: 1 pear",
                             "shipped: before the kill",
                             "shipped: before the kill",
-                            "shipped: before the kill",
-                            "shipped: after it",
                             "shipped: after it",
                             "shipped: after it"));
         }
