@@ -19,7 +19,8 @@ import java.util.zip.CRC32C;
  * URL-safe base64 of these bytes, in which a varint is as in Protocol Buffers:
  *
  * <pre>
- * u8      version, 1
+ * u8      version: 1, or 2 if the next field is there
+ * u64     the time before which events are skipped
  * u32     the topic's mark
  * varint  0 for a reader of one partition; otherwise 1 + the partition that is read first
  * for each partition, in their order:
@@ -33,15 +34,22 @@ import java.util.zip.CRC32C;
  * @param topicMark tells one topic from another; see {@link #markOf}
  * @param wholeTopic whether a partition without a position was added later, and is to be read from its start
  * @param turn the partition that the next read begins with, so that a busy one cannot keep the others waiting
+ * @param notBeforeMicros the time from which the reader has asked to read, if that was in the future; otherwise 0
  */
-record EventCursor(int topicMark, boolean wholeTopic, int turn, SortedMap<Integer, Position> positions) {
+record EventCursor(
+        int topicMark, boolean wholeTopic, int turn, SortedMap<Integer, Position> positions, long notBeforeMicros) {
     /** With this many partitions, the text has at most 8,000 characters. */
     static final int PARTITIONS_MAX = 256;
 
     private static final int TEXT_MAX_CHARS = 8_000;
     private static final byte VERSION = 1;
-    private static final int HEAD_MAX_BYTES = 16;
+    private static final byte VERSION_WITH_TIME = 2;
+    private static final int HEAD_MAX_BYTES = 24;
     private static final int POSITION_MAX_BYTES = 32;
+
+    EventCursor(int topicMark, boolean wholeTopic, int turn, SortedMap<Integer, Position> positions) {
+        this(topicMark, wholeTopic, turn, positions, 0);
+    }
 
     /**
      * @param epoch the newest one that the reader has seen, or {@link #NO_EPOCH}
@@ -70,7 +78,12 @@ record EventCursor(int topicMark, boolean wholeTopic, int turn, SortedMap<Intege
 
     String encode() {
         ByteBuffer out = ByteBuffer.allocate(HEAD_MAX_BYTES + positions.size() * POSITION_MAX_BYTES);
-        out.put(VERSION).putInt(topicMark);
+        if (notBeforeMicros > 0) {
+            out.put(VERSION_WITH_TIME).putLong(notBeforeMicros);
+        } else {
+            out.put(VERSION);
+        }
+        out.putInt(topicMark);
         putVarint(out, wholeTopic ? turn + 1L : 0);
         int expected = 0;
         for (Map.Entry<Integer, Position> entry : positions.entrySet()) {
@@ -101,7 +114,8 @@ record EventCursor(int topicMark, boolean wholeTopic, int turn, SortedMap<Intege
     }
 
     private static EventCursor read(byte[] bytes) {
-        ByteBuffer in = ByteBuffer.wrap(bytes).position(1);
+        ByteBuffer in = ByteBuffer.wrap(bytes);
+        long notBeforeMicros = in.get() == VERSION_WITH_TIME ? in.getLong() : 0;
         int mark = in.getInt();
         int turnPlusOne = (int) varint(in, PARTITIONS_MAX);
         var positions = new TreeMap<Integer, Position>();
@@ -115,7 +129,7 @@ record EventCursor(int topicMark, boolean wholeTopic, int turn, SortedMap<Intege
         if (wholeTopic ? partition > PARTITIONS_MAX : positions.size() != 1) {
             throw damaged();
         }
-        return new EventCursor(mark, wholeTopic, Math.max(0, turnPlusOne - 1), positions);
+        return new EventCursor(mark, wholeTopic, Math.max(0, turnPlusOne - 1), positions, notBeforeMicros);
     }
 
     private static void putVarint(ByteBuffer out, long value) {

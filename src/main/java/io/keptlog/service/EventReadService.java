@@ -164,7 +164,7 @@ public final class EventReadService {
         }
         // A cursor of the whole topic has no room for this partition, which was added after it.
         var start = new TreeMap<>(Map.of(named, Position.startOf(CatalogLookup.partition(topic, named))));
-        return new EventCursor(cursor.topicMark(), false, 0, start);
+        return new EventCursor(cursor.topicMark(), false, 0, start, cursor.notBeforeMicros());
     }
 
     private EventCursor start(TopicEntry topic, @Nullable Integer named, ReadRequest request) {
@@ -185,7 +185,8 @@ public final class EventReadService {
             positions.put(
                     partition.ref().partitionId(), new Position((int) partition.incarnation(), status.epoch(), offset));
         }
-        return new EventCursor(EventCursor.markOf(topic), named == null, 0, positions);
+        long notBefore = request.from() instanceof From.Time at && at.time().isAfter(now) ? micros(at.time()) : 0;
+        return new EventCursor(EventCursor.markOf(topic), named == null, 0, positions, notBefore);
     }
 
     private static long micros(Instant time) {

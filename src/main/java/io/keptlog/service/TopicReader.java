@@ -118,7 +118,8 @@ public final class TopicReader implements AutoCloseable {
                 read.parts.forEach(part -> part.slice().close());
             }
         }
-        cursor = new EventCursor(cursor.topicMark(), cursor.wholeTopic(), read.turn, read.positions);
+        cursor = new EventCursor(
+                cursor.topicMark(), cursor.wholeTopic(), read.turn, read.positions, cursor.notBeforeMicros());
         observer.polled(limit - read.eventsLeft);
         return new EventPage(read.parts, read.gaps, cursor.encode());
     }
@@ -190,8 +191,26 @@ public final class TopicReader implements AutoCloseable {
                 gaps.add(new PartitionGap(id, cut));
             }
             Slice slice = log.read(from, eventsLeft, bytesLeft, visibility);
-            take(id, slice);
             Gap missed = slice.gap();
+            if (isTooEarly(slice)) {
+                slice.close();
+                if (missed != null) {
+                    gaps.add(new PartitionGap(id, missed));
+                }
+                from = log.offsetAt(cursor.notBeforeMicros(), visibility);
+                slice = log.read(from, eventsLeft, bytesLeft, visibility);
+                if (isTooEarly(slice)) {
+                    // These have arrived since the search, and the next read skips them.
+                    slice.close();
+                    if (watch != null) {
+                        watch.hasMore(id);
+                    }
+                    positions.put(id, new Position(at.incarnation(), slice.epoch(), from));
+                    return;
+                }
+                missed = slice.gap();
+            }
+            take(id, slice);
             long next = Math.max(missed == null ? from : missed.toOffset(), slice.nextOffset());
             if (missed != null) {
                 gaps.add(new PartitionGap(id, missed));
@@ -202,6 +221,10 @@ public final class TopicReader implements AutoCloseable {
                 watch.hasMore(id);
             }
             positions.put(id, new Position(at.incarnation(), slice.epoch(), next));
+        }
+
+        private boolean isTooEarly(Slice slice) {
+            return slice.count() > 0 && slice.runs().getFirst().appendTimeMicros() < cursor.notBeforeMicros();
         }
 
         private void take(int id, Slice slice) {

@@ -2,11 +2,13 @@
 package io.keptlog.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.EventStream;
 import io.keptlog.system.harness.RawSocket;
 import io.keptlog.system.harness.Reply;
+import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -65,6 +67,18 @@ class ReadEventsTest extends EventsFixture {
                 "from=15", "from=2000-01-01T00:00:00", "wait=5", "wait=2m", "payload=hex", "count=1", "limit=-1")) {
             root.get(topic + "/events?" + wrong).refused(400).has("/field", wrong.split("=")[0]);
         }
+    }
+
+    @Test
+    void aReaderFromALaterTimeSkipsWhatArrivesBeforeIt() {
+        Reply far = read("?from=9999-01-01T00:00:00Z");
+        Instant soon = Instant.now().plusMillis(500);
+        Reply near = read("?from=" + soon);
+        sendTo(0, "early");
+        await().until(() -> Instant.now().isAfter(soon));
+        sendTo(0, "late");
+        assertThat(texts(after(far, "&wait=10ms"))).isEmpty();
+        assertThat(texts(after(near, ""))).endsWith("late").isEqualTo(texts(read("?from=" + soon)));
     }
 
     @Test

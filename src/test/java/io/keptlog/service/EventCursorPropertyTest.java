@@ -30,7 +30,11 @@ class EventCursorPropertyTest {
                     new Position(random.nextInt(), number(random) - 1, number(random)));
         }
         return new EventCursor(
-                random.nextInt(), wholeTopic, wholeTopic ? random.nextInt(EventCursor.PARTITIONS_MAX) : 0, positions);
+                random.nextInt(),
+                wholeTopic,
+                wholeTopic ? random.nextInt(EventCursor.PARTITIONS_MAX) : 0,
+                positions,
+                random.nextBoolean() ? 0 : number(random));
     }
 
     private static long number(Random random) {
@@ -84,7 +88,7 @@ class EventCursorPropertyTest {
         var positions = new TreeMap<Integer, Position>();
         IntStream.range(0, EventCursor.PARTITIONS_MAX)
                 .forEach(id -> positions.put(id, new Position(-1, Long.MAX_VALUE - 1, Long.MAX_VALUE)));
-        var longest = new EventCursor(-1, true, EventCursor.PARTITIONS_MAX - 1, positions);
+        var longest = new EventCursor(-1, true, EventCursor.PARTITIONS_MAX - 1, positions, Long.MAX_VALUE);
         assertThat(longest.encode()).hasSizeLessThan(8_000);
         assertThat(EventCursor.decode(longest.encode())).isEqualTo(longest);
     }
