@@ -46,6 +46,16 @@ class CompressedBodiesTest extends EventsFixture {
     }
 
     @ParameterizedTest
+    @ValueSource(strings = {"gzip", "zstd"})
+    void compressedLinesWithoutTheirHeaderAreRefused(String coding) throws IOException {
+        byte[] file = compressed(coding, "a\nb");
+        assertThat(send("", Client.NDJSON, file).refused(400).text("/reason")).contains("Content-Encoding: " + coding);
+        send("?split=lines", "", file).refused(400);
+        send("?split=none", Client.NDJSON, file).expect(201);
+        assertThat(payloads()).hasSize(1);
+    }
+
+    @ParameterizedTest
     @ValueSource(strings = {"gzip", "deflate", "raw", "zstd"})
     void bothDoorsStoreTheDecodedBody(String coding) throws IOException {
         sendAs(coding, "text/plain", compressed(coding, "a")).expect(201);

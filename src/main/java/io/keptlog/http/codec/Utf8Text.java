@@ -24,6 +24,8 @@ final class Utf8Text {
     static final int MARK_BYTES = 3;
 
     private static final int HEAD_BYTES = 4;
+    private static final int GZIP_MAGIC = 0x1F8B08;
+    private static final int ZSTD_MAGIC = 0x28B52FFD;
     private static final byte[] MARK = {(byte) 0xEF, (byte) 0xBB, (byte) 0xBF};
 
     private Utf8Text() {}
@@ -36,10 +38,11 @@ final class Utf8Text {
     /**
      * Reading throws INVALID_FORMAT where the body is not in its encoding.
      *
-     * @throws KeptlogException UNSUPPORTED_MEDIA_TYPE
+     * @throws KeptlogException UNSUPPORTED_MEDIA_TYPE; INVALID_FORMAT: the body is compressed
      */
     static InputStream of(InputStream body, @Nullable String contentType) throws IOException {
         byte[] head = body.readNBytes(HEAD_BYTES);
+        refuseCompressed(head);
         var whole = new PushbackInputStream(body, HEAD_BYTES);
         whole.unread(head);
         Charset charset = charset(head, head.length, contentType);
@@ -63,6 +66,19 @@ final class Utf8Text {
             }
         };
         return text.asByteSource(UTF_8).openStream();
+    }
+
+    /** Otherwise the pieces between its line feeds would become events. */
+    private static void refuseCompressed(byte[] head) {
+        int magic = head.length == Integer.BYTES ? ByteBuffer.wrap(head).getInt() : 0;
+        if (magic >>> Byte.SIZE == GZIP_MAGIC || magic == ZSTD_MAGIC) {
+            String coding = magic == ZSTD_MAGIC ? "zstd" : "gzip";
+            throw new KeptlogException(
+                    ErrorCode.INVALID_FORMAT,
+                    "The body is " + coding + ", not text. Send it with Content-Encoding: " + coding
+                            + ", or store it as one event with split=none.",
+                    "content-encoding");
+        }
     }
 
     /** @throws KeptlogException UNSUPPORTED_MEDIA_TYPE */
