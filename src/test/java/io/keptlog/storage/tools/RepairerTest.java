@@ -10,11 +10,17 @@ import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.RecoveryReport.Action;
 import io.keptlog.domain.RecoveryReport.KeptReport;
 import io.keptlog.domain.StoreObserver;
+import io.keptlog.domain.message.BatchBuilder;
+import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.domain.message.IdempotencyKey;
+import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.DamagedLog;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.StoreNode;
+import io.keptlog.storage.TestBatches;
 import io.keptlog.storage.TestBatches.Read;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.FileLayer;
@@ -26,10 +32,12 @@ import io.keptlog.storage.tools.RepairPlan.Lost;
 import io.keptlog.storage.tools.RepairPlan.Mode;
 import io.keptlog.storage.tools.Verifier.ProgressListener;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -153,6 +161,50 @@ class RepairerTest {
             servesWhatWasKept(plan, random, what);
         }
         assertThat(damaged).isGreaterThan(HISTORIES / 2);
+    }
+
+    private static MessageBatch keyed(int number) {
+        byte[] text = ("event " + number).getBytes(StandardCharsets.UTF_8);
+        try (var builder = new BatchBuilder(new BufferPool(), 0)) {
+            builder.attributes(
+                    new EventAttributes(text, "text/plain", List.of(new EventAttributes.Header(text, text))));
+            builder.begin();
+            builder.payload(new byte[1_000], 0, 1_000);
+            builder.end(0, number + 1L, 0);
+            MessageBatch built = builder.build();
+            byte[] record =
+                    Arrays.copyOfRange(built.bytes(), built.bodyOffset(), built.bodyOffset() + built.bodyLength());
+            return TestBatches.batch(List.of(record)).once(IdempotencyKey.of(text, text, text.length, 3_600));
+        }
+    }
+
+    @Test
+    void eventsKeepTheirKeysAndOnlyLostOnesAreStoredAgainByARetry() throws IOException {
+        machine = new SimulatedFiles(1);
+        StoreNode node = new StoreNode(machine, DATA);
+        PartitionLog log = node.create(Durability.PERSISTED, new Random(1), 1 << 20);
+        spec = log.spec();
+        for (int i = 0; i < 10; i++) {
+            log.append(keyed(i), Deadline.inMillis(10_000));
+        }
+        StoreNode.persist(log);
+        appended = StoreNode.readAll(log, new ArrayList<>());
+        node.stop();
+        machine = machine.processKill();
+        var files = new DamagedLog(machine, DATA, spec);
+        int inFirstFrame = 4_800;
+        files.write(files.segments().getFirst(), inFirstFrame, new byte[] {1});
+
+        assertThat(repair(machine, Mode.KEEP_BEYOND).lost()).hasSize(1);
+
+        try (StoreNode repaired = new StoreNode(machine, DATA)) {
+            log = repaired.store.find(spec.ref());
+            assertThat(StoreNode.readAll(log, new ArrayList<>())).isEqualTo(appended.subList(1, 10));
+            for (int i = 0; i < 10; i++) {
+                assertThat(log.append(keyed(i), Deadline.inMillis(10_000)).duplicate())
+                        .isEqualTo(i > 0);
+            }
+        }
     }
 
     @Test
