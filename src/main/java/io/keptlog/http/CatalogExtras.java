@@ -5,7 +5,10 @@ import io.keptlog.http.extras.Setting;
 import io.keptlog.service.CatalogService;
 import io.keptlog.service.TopicOption.OptionSpec;
 import io.keptlog.service.TopicOption.TopicSettings;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.IntSupplier;
@@ -30,13 +33,22 @@ final class CatalogExtras {
     /** A setting of a topic takes effect if it is the default of the stream's future topics. */
     static List<Setting> ofStream(CatalogService catalog, Map<String, String> options) {
         UnaryOperator<String> advice = key -> "'" + key + "' is a setting of a topic, not of a stream.";
+        // A single node has no such options, and keeps one copy.
+        var defaults = new HashMap<>(Map.of("ensemble_size", "1", "write_quorum", "1", "ack_quorum", "1"));
+        catalog.options("stream").forEach(option -> defaults.put(option.key(), defaultText(option)));
         List<Setting> all = new ArrayList<>();
         for (String key : CatalogService.STREAM_OPTION_KEYS) {
-            all.add(Setting.withValue(key, inOptions(key), options.get(key)));
+            all.add(Setting.withValue(key, inOptions(key), options.getOrDefault(key, defaults.get(key))));
         }
         all.add(Setting.withValue("partitions_count", advice.apply("partitions_count"), "1"));
         all.addAll(topicOptions(catalog, new TopicSettings(Map.of(), Map.of()), () -> catalog.copies(options), advice));
         return withOptionsMember(all);
+    }
+
+    /** A stream's options are flags and 32-bit numbers. */
+    private static String defaultText(OptionSpec option) {
+        ByteBuffer value = ByteBuffer.wrap(option.defaultValue()).order(ByteOrder.LITTLE_ENDIAN);
+        return option.kind().equals("bool") ? Boolean.toString(value.get() != 0) : Integer.toString(value.getInt());
     }
 
     private static String inOptions(String key) {

@@ -5,6 +5,8 @@ import io.keptlog.access.AccessControl;
 import io.keptlog.domain.PartitionContext;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues.U64;
+import io.keptlog.http.extras.ChecksExtras;
+import io.keptlog.http.extras.RouteExtras;
 import io.keptlog.http.extras.Warnings;
 import io.keptlog.service.CatalogService;
 import io.keptlog.service.CatalogService.PartitionView;
@@ -70,11 +72,19 @@ class PartitionController {
                     + " arrives.")
     @DeleteMapping
     @ResponseStatus(HttpStatus.NO_CONTENT)
+    @ChecksExtras
     void deletePartitions(
             HttpServletRequest http,
+            HttpServletResponse response,
             @Parameter(description = "1 to 1000.", example = "1") @RequestParam("partitions_count") String count) {
         Topic at = resources.topic(http, AccessControl::manageTopic);
-        catalog.removePartitions(at.stream(), at.topic(), WireValues.u32(count, "partitions_count"));
+        long last = WireValues.u32(count, "partitions_count");
+        RouteExtras.check(
+                http,
+                response,
+                () -> DeletionExtras.ofLastPartitions(
+                        catalog.topic(at.stream(), at.topic()).entry(), last));
+        catalog.removePartitions(at.stream(), at.topic(), last);
     }
 
     @Operation(

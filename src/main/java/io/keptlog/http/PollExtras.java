@@ -78,6 +78,7 @@ enum PollExtras {
                         }),
                 Setting.withValue(
                         "timestamp", "Use kind=timestamp&value=MICROSECONDS.", kind.equals("timestamp") ? value : null),
+                Setting.of("cursor", "A cursor belongs to the topic's /events.", cursor -> false),
                 Setting.of(
                         "from",
                         "Use the query parameters 'kind' and 'value'.",

@@ -9,6 +9,7 @@ import io.keptlog.domain.Durability;
 import io.keptlog.http.codec.ExtraMembers;
 import io.keptlog.http.extras.Extras;
 import io.keptlog.http.extras.Setting;
+import io.keptlog.http.extras.Warnings;
 import io.keptlog.service.ProduceService.Destination;
 import io.keptlog.service.ProduceService.Partitioning;
 import jakarta.servlet.http.HttpServletRequest;
@@ -38,6 +39,7 @@ record ProduceExtras(
     private static final String PARTITION = "Keptlog-Partition";
     private static final String MESSAGE_ID = "Keptlog-Message-Id";
     private static final String DURABILITY = "Keptlog-Durability";
+    private static final String ON_EVENTS = "It is a query parameter of the topic's /events.";
     private static final List<String> PLAIN_HEADERS = List.of(
             WriteHeaders.PRODUCER_ID,
             WriteHeaders.PRODUCER_EPOCH,
@@ -64,6 +66,13 @@ record ProduceExtras(
     void check(HttpServletRequest request, HttpServletResponse response, @Nullable ExtraMembers members) {
         var extras = new Extras(response, () -> settings(request));
         extras.check(request, form.known);
+        if (request.getHeader("Idempotency-Key") != null) {
+            // Not refused, because some clients and gateways add it to every POST.
+            Warnings.add(
+                    response,
+                    "ignored",
+                    "The header 'Idempotency-Key' has no effect here, so a retry is stored again. Send to the topic's /events instead.");
+        }
         if (members != null) {
             members.visit((path, known, values, unknown) -> {
                 List<Setting> near = known.stream()
@@ -102,6 +111,11 @@ record ProduceExtras(
                         MESSAGE_ID,
                         "Use 'id' in a JSON body, or the header " + MESSAGE_ID + " with application/octet-stream.",
                         form == Form.BYTES ? request.getHeader(MESSAGE_ID) : null)));
+        all.add(Setting.NO_DRY_RUN);
+        all.add(Setting.of("key_from", ON_EVENTS, value -> false));
+        all.add(Setting.of("id_from", ON_EVENTS, value -> false));
+        all.add(Setting.of("keep_headers", ON_EVENTS, value -> false));
+        all.add(Setting.withValue("split", ON_EVENTS, form == Form.LINES ? "lines" : "none"));
         PLAIN_HEADERS.forEach(header -> all.add(Setting.withValue(header, use(header), request.getHeader(header))));
         return all;
     }

@@ -117,8 +117,10 @@ class StreamController {
                     + " is freed in the background.")
     @DeleteMapping("/{stream_id}")
     @ResponseStatus(HttpStatus.NO_CONTENT)
-    void deleteStream(@PathVariable("stream_id") String stream) {
+    @ChecksExtras
+    void deleteStream(@PathVariable("stream_id") String stream, HttpServletRequest http, HttpServletResponse response) {
         Identifier id = resources.stream(stream, AccessControl::manageStream);
+        RouteExtras.check(http, response, () -> DeletionExtras.ofStream(catalog.stream(id)));
         catalog.deleteStream(id);
     }
 
@@ -127,8 +129,10 @@ class StreamController {
             description = "Needs manage_stream. Deletes all messages and stored offsets; offsets start at 0 again.")
     @DeleteMapping("/{stream_id}/purge")
     @ResponseStatus(HttpStatus.NO_CONTENT)
-    void purgeStream(@PathVariable("stream_id") String stream) {
+    @ChecksExtras
+    void purgeStream(@PathVariable("stream_id") String stream, HttpServletRequest http, HttpServletResponse response) {
         Identifier id = resources.stream(stream, AccessControl::manageStream);
+        RouteExtras.check(http, response, () -> DeletionExtras.ofStream(catalog.stream(id)));
         catalog.purgeStream(id);
     }
 

@@ -164,8 +164,14 @@ class TopicController {
                     + " freed in the background.")
     @DeleteMapping("/{topic_id}")
     @ResponseStatus(HttpStatus.NO_CONTENT)
-    void deleteTopic(HttpServletRequest http) {
+    @ChecksExtras
+    void deleteTopic(HttpServletRequest http, HttpServletResponse response) {
         Topic at = resources.topic(http, AccessControl::manageTopic);
+        RouteExtras.check(
+                http,
+                response,
+                () -> DeletionExtras.ofTopic(
+                        catalog.topic(at.stream(), at.topic()).entry()));
         catalog.deleteTopic(at.stream(), at.topic());
     }
 
@@ -174,8 +180,14 @@ class TopicController {
             description = "Needs manage_topic. Deletes all messages and stored offsets; offsets start at 0 again.")
     @DeleteMapping("/{topic_id}/purge")
     @ResponseStatus(HttpStatus.NO_CONTENT)
-    void purgeTopic(HttpServletRequest http) {
+    @ChecksExtras
+    void purgeTopic(HttpServletRequest http, HttpServletResponse response) {
         Topic at = resources.topic(http, AccessControl::manageTopic);
+        RouteExtras.check(
+                http,
+                response,
+                () -> DeletionExtras.ofTopic(
+                        catalog.topic(at.stream(), at.topic()).entry()));
         catalog.purgeTopic(at.stream(), at.topic());
     }
 

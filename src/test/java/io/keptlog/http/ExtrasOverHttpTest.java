@@ -72,6 +72,22 @@ class ExtrasOverHttpTest {
             GET T/messages | `` | Keptlog-Partition: 1 | 'partition_id'
             PUT T/consumer-offsets | {'offset':0,'group':'g'} | `` | consumer_group
             PUT T/consumer-offsets | {'offset':0} | Keptlog-Durability: persisted | consumer_offset_durability
+            DELETE T/purge?partition_id=1 | `` | `` | all messages of the topic
+            DELETE T/purge?before=5 | `` | `` | all messages of the topic
+            DELETE T | `` | Keptlog-Partition: 0 | all messages of the topic
+            DELETE S/purge?topic=other | `` | `` | whole stream
+            DELETE S?topic_id=77 | `` | `` | whole stream
+            DELETE T/partitions?partitions_count=1&partition_id=0 | `` | `` | last partitions
+            DELETE T/purge?dry_run=true | `` | `` | no dry run
+            DELETE U?dryRun=All | `` | `` | no dry run
+            POST S/topics | {'name':'n','validate_only':true} | `` | no dry run
+            POST T/messages?dry_run=true | BATCH | `` | no dry run
+            POST T/messages?key_from=/id | BATCH | `` | /events
+            POST T/messages?id_from=X-Delivery | BATCH | `` | /events
+            POST /streams | {'name':'n','write_quorum':2} | `` | 'options'
+            PUT U/permissions | {'permissions':{'global':{'read_streams':true,'send_message':true}}} | `` | 'permissions.global.send_messages'
+            POST S/topics | {'name':'n','retention_ms':60000} | `` | 'message_expiry'
+            GET T/messages?cursor=abc | `` | `` | /events
             POST /recovery/1/resolve?deleteQuarantined=true | `` | `` | 'delete_quarantined'
             """)
     void anExtraThatAsksForSomethingElseIsRefusedWithTheRightSpelling(
@@ -95,6 +111,12 @@ class ExtrasOverHttpTest {
             PUT T | {'message_expiry':'500ms'} | `` | short_expiry
             PUT U/permissions | {'permissions':{'global':{'read_stream':false}}} | `` | 'permissions.global.read_stream'
             POST T/messages | {'partitioning':{'kind':'balanced'},'messages':[{'payload':'YQ=='},{'payload':'YQ==','id':5,'message_id':5}]} | `` | 'messages[1].message_id'
+            DELETE T/purge?dry_run=false | `` | `` | 'dry_run'
+            DELETE T/partitions?partitions_count=1&partition_id=1 | `` | `` | 'partition_id'
+            POST T/messages | BATCH | Idempotency-Key: k | a retry is stored again
+            POST /streams | {'name':'one-copy','write_quorum':1} | `` | 'write_quorum'
+            PUT U/permissions | {'permissions':{'global':{'manage_streams':true,'read_stream':true}}} | `` | 'permissions.global.read_stream'
+            PUT U/permissions | {'permissions':{'global':{'read_topics':true},'streams':{'0':{'topics':{'1':{'pollMessages':true}}}}}} | `` | pollMessages'
             GET /stats?_=17 | `` | `` | '_'
             GET S | `` | Keptlog-Color: red | 'Keptlog-Color'
             POST T/messages?partition=0 | BATCH | `` | 'partition'

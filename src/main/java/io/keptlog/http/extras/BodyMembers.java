@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
 /** Finds the extra members of a JSON body, at any depth, by comparing it with the record that it is read into. */
-record BodyMembers(Class<?> type, JsonNode body) {
+record BodyMembers(Class<?> type, JsonNode body, Supplier<GrantedPermissions> permissions) {
     /** What applies when a member is absent, where that is neither false nor nothing. */
     private static final Map<String, String> DEFAULTS = Map.of(
             "partitions_count", "1",
@@ -45,6 +45,10 @@ record BodyMembers(Class<?> type, JsonNode body) {
             return members;
         }
     };
+
+    BodyMembers(Class<?> type, JsonNode body) {
+        this(type, body, Suppliers.memoize(() -> new GrantedPermissions(body)));
+    }
 
     List<Setting> settings() {
         return settings(type, body, "");
@@ -114,8 +118,9 @@ record BodyMembers(Class<?> type, JsonNode body) {
     /** The members of an object, and then those of the objects inside it, which people put one level too high. */
     private List<Setting> settings(Class<?> record, JsonNode node, String path) {
         List<Setting> settings = new ArrayList<>();
+        JsonNode granted = permissions.get().at(path);
         MEMBERS.get(record).keySet().forEach(name -> {
-            String effective = text(node.path(name));
+            String effective = granted.path(name).asBoolean(false) ? "true" : text(node.path(name));
             settings.add(Setting.withValue(
                     name,
                     "Use the member '" + path + name + "'.",

@@ -164,6 +164,9 @@ public class RouteExtras extends RequestBodyAdviceAdapter implements HandlerInte
                     all.add(Setting.withValue(name.toString(), "The path says '" + name + "'.", value.toString()));
                 }
             });
+            if (!request.getMethod().equals("GET") && !request.getMethod().equals("HEAD")) {
+                all.add(Setting.NO_DRY_RUN);
+            }
             return all;
         });
         // Iggy's clients repeat parts of the path in the query.

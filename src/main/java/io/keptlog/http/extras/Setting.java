@@ -25,7 +25,9 @@ import tools.jackson.databind.json.JsonMapper;
 public record Setting(List<String> names, String advice, Predicate<String> takesEffect) {
     /** Names from other logs and from habit. Variants of case and separators, and typos, need no entry. */
     private static final Map<String, List<String>> OTHER_NAMES = Map.ofEntries(
+            entry("topicid", List.of("topic", "topicname")),
             entry("partitionid", List.of("partition")),
+            entry("dryrun", List.of("validateonly")),
             entry("partitionscount", List.of("partitions", "numpartitions", "numberofpartitions")),
             entry("consumerid", List.of("consumer", "consumername")),
             entry("consumerkind", List.of("consumertype")),
@@ -40,7 +42,7 @@ public record Setting(List<String> names, String advice, Predicate<String> takes
             entry("waitus", List.of("wait")),
             entry("maxbytes", List.of("maxsize")),
             entry("options", List.of("opts", "config", "settings")),
-            entry("messageexpiry", List.of("expiry", "retention", "ttl")),
+            entry("messageexpiry", List.of("expiry", "retention", "ttl", "retentionms", "retentionhours", "maxage")),
             entry("maxtopicsize", List.of("maxsize", "retentionbytes")),
             entry("segmentsize", List.of("segmentbytes")),
             entry("compressionalgorithm", List.of("compression")),
@@ -58,6 +60,9 @@ public record Setting(List<String> names, String advice, Predicate<String> takes
 
     /** Settings whose values differ when their case does. */
     private static final Set<String> CASE_MATTERS = Set.of("name", "username", "consumerid", "key", "payload", "value");
+
+    /** For every request that changes something. */
+    public static final Setting NO_DRY_RUN = withValue("dry_run", "This request has no dry run.", "false");
 
     public static Setting of(String name, String advice, Predicate<String> takesEffect) {
         String plain = Spelling.plain(name);
