@@ -255,12 +255,22 @@ public final class RetentionService implements AutoCloseable {
         Set<ConsumerKey> withOffset =
                 stored.stream().map(ConsumerOffset::consumer).collect(Collectors.toSet());
         PartitionRef ref = log.spec().ref();
+        TopicEntry topic = catalog.state().findTopic(ref.streamId(), ref.topicId());
+        if (topic == null) {
+            return stored.stream();
+        }
         return Stream.concat(
-                stored.stream(),
-                Stream.ofNullable(catalog.state().findTopic(ref.streamId(), ref.topicId()))
-                        .flatMap(topic -> topic.groups().values().stream())
+                stored.stream().filter(offset -> !isDeletedGroup(topic, offset.consumer())),
+                topic.groups().values().stream()
                         .filter(group -> group.claimed() && !withOffset.contains(keyOf(group)))
                         .map(group -> new ConsumerOffset(keyOf(group), PartitionLags.start(group.options(), log) - 1)));
+    }
+
+    /** A crash, or a claim that races with the deletion, can leave its offset behind, and no request can name the group any more. */
+    private static boolean isDeletedGroup(TopicEntry topic, ConsumerKey consumer) {
+        return consumer.kind() == ConsumerKey.Kind.CONSUMER_GROUP
+                && Integer.compareUnsigned(consumer.id(), topic.nextGroupId()) < 0
+                && !topic.groups().containsKey(consumer.id());
     }
 
     private static ConsumerKey keyOf(GroupEntry group) {

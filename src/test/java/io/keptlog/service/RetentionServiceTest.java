@@ -168,6 +168,17 @@ class RetentionServiceTest {
     }
 
     @Test
+    void theOffsetOfADeletedGroupKeepsNothingButThatOfAnUnknownOneDoes() {
+        aLogOfThreeHours(Map.of("message_expiry", "1 min"));
+        server.groups.create(id(0), id(0), "billing");
+        server.groups.delete(id(0), id(0), id(0));
+        server.offsetStore.store(server.log(0).spec(), new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, 0), 0);
+        server.offsetStore.store(server.log(0).spec(), new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, 1), 3);
+        server.retention.round();
+        assertThat(first()).isEqualTo(4);
+    }
+
+    @Test
     void lagLeavesOutDeletedMessages() {
         aLogOfThreeHours(Map.of("message_expiry", "90 min"));
         server.retention.round();
