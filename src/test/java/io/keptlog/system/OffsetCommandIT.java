@@ -49,7 +49,10 @@ class OffsetCommandIT {
                     .map(line -> line.replaceAll(" +", " "))
                     .containsExactly("PARTITION STORED OFFSET NEWEST OFFSET", "0 2 2", "1 0 0");
             assertThat(run(0, "offset show s t --consumer g")).asString().contains("use --group", "(none)");
-            assertThat(run(0, "consume s t --group g")).isEmpty();
+            assertThat(run(0, "consume s t --group g"))
+                    .singleElement()
+                    .asString()
+                    .contains("does not share work");
             assertThat(run(0, "tail s t --partition 1 --no-follow")).containsExactly("d");
         }
     }

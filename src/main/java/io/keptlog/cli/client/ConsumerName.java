@@ -15,8 +15,12 @@ public final class ConsumerName {
     @Option(names = "--consumer", paramLabel = "NAME", description = "Name or ID of the consumer.")
     private @Nullable String consumer;
 
-    @Option(names = "--group", paramLabel = "NAME", description = "Name or ID of a consumer group.")
+    @Option(names = "--group", paramLabel = "GROUP", description = "Name or ID of a consumer group.")
     private @Nullable String group;
+
+    public boolean isGroup() {
+        return group != null;
+    }
 
     public String id() {
         return group != null ? group : String.valueOf(consumer);

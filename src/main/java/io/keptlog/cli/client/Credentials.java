@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.client;
 
+import io.keptlog.client.KeptlogClient;
 import io.keptlog.service.TokenService;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
@@ -34,6 +35,16 @@ public record Credentials(String header, String origin, List<String> otherHeader
                 headers.getFirst(),
                 "The user was " + username + ", and the password came from " + source + ".",
                 headers.subList(1, headers.size()));
+    }
+
+    void applyTo(KeptlogClient.Builder library) {
+        String secret = header.substring(header.indexOf(' ') + 1);
+        if (header.startsWith("Bearer ")) {
+            library.token(secret);
+        } else {
+            String[] pair = new String(Base64.getDecoder().decode(secret), StandardCharsets.UTF_8).split(":", 2);
+            library.password(pair[0], pair[1]);
+        }
     }
 
     @Override

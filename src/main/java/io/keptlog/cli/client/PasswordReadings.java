@@ -39,6 +39,11 @@ final class PasswordReadings implements Authenticator {
         return first;
     }
 
+    /** After a request has succeeded, these have the reading that the server accepts. */
+    Credentials current() {
+        return credentials;
+    }
+
     private void keepIfAccepted(Credentials tried, String header, Answer answer) {
         if (tried.otherHeaders().isEmpty() || !answer.isSuccess()) {
             return;

@@ -3,6 +3,7 @@ package io.keptlog.cli.client;
 
 import io.keptlog.cli.terminal.Impossible;
 import io.keptlog.cli.terminal.Output;
+import io.keptlog.client.KeptlogClient;
 import io.keptlog.client.internal.Answer;
 import io.keptlog.client.internal.PartitionCursor;
 import io.keptlog.client.internal.Request;
@@ -43,13 +44,17 @@ public final class ServerClient implements AutoCloseable {
             "Change --url.");
 
     private final Transport transport;
+    private final List<URI> servers;
+    private final @Nullable SSLContext trust;
+    private final PasswordReadings readings;
 
     /**
      * @param authorities PEM file with the CA certificates to trust; null = those of the Java runtime
      * @throws IOException the file cannot be read or contains no certificate
      */
     public ServerClient(List<URI> servers, Credentials credentials, @Nullable Path authorities) throws IOException {
-        SSLContext trust = authorities == null ? null : trusting(authorities);
+        this.servers = servers;
+        this.trust = authorities == null ? null : trusting(authorities);
         List<String> remote = new ArrayList<>();
         for (URI server : servers) {
             try {
@@ -69,8 +74,16 @@ public final class ServerClient implements AutoCloseable {
                     + " can read the password and the messages.");
         }
         var warnings = new ServerWarnings();
-        this.transport =
-                new Transport(servers, trust, new PasswordReadings(credentials, warnings), warnings::show, ADVICE);
+        this.readings = new PasswordReadings(credentials, warnings);
+        this.transport = new Transport(servers, trust, readings, warnings::show, ADVICE);
+    }
+
+    /** The Java client for the same servers and user. The caller closes it. */
+    public KeptlogClient library() {
+        KeptlogClient.Builder builder =
+                KeptlogClient.builder().urls(servers.stream().map(URI::toString).toArray(String[]::new));
+        readings.current().applyTo(builder);
+        return (trust == null ? builder : builder.sslContext(trust)).build();
     }
 
     public static boolean isThisMachine(String host) throws IOException {

@@ -21,6 +21,10 @@ public final class TopicName {
     @Parameters(index = "1", paramLabel = "TOPIC", description = "Name or ID of the topic.")
     private String topic = "";
 
+    public String stream() {
+        return stream;
+    }
+
     public String streamPath() {
         return ServerClient.path("streams", stream);
     }

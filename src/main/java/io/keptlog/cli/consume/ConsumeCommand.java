@@ -29,7 +29,7 @@ import tools.jackson.databind.JsonNode;
         name = "consume",
         description =
                 "Prints the messages after the stored offset of a consumer or group, and stores the new offset after"
-                        + " each batch (at least once). Creates the group if it does not exist.",
+                        + " each batch (at least once). Creates the group if it does not exist. Does not share work: see 'keptlog work'.",
         footer = ServerCommand.EXIT_CODES)
 public final class ConsumeCommand extends ServerCommand {
     private static final int BATCH_MAX = 10_000;
@@ -73,6 +73,10 @@ public final class ConsumeCommand extends ServerCommand {
     protected void run(ServerClient client) throws IOException, InterruptedException {
         if (batch < 1 || batch > BATCH_MAX) {
             throw new Misuse("--batch must be between 1 and " + BATCH_MAX + ".");
+        }
+        if (consumer.isGroup()) {
+            System.err.println(
+                    "Note: consume does not share work, so several of them can print the same messages. To share work, use 'keptlog work'.");
         }
         StandardOutput.interruptWhenClosed();
         toPrint.set(options.count());
@@ -170,7 +174,7 @@ public final class ConsumeCommand extends ServerCommand {
 
     private PartitionCursor reader(ServerClient client, int partition) throws IOException, InterruptedException {
         String start = request(isRetry -> start(client, partition));
-        return client.cursor(topic, partition, options.persisted, start);
+        return options.cursor(client, topic, partition, start);
     }
 
     /** Where to begin in a partition, as in the query of a poll. */

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.consume;
 
+import io.keptlog.cli.client.ServerClient;
+import io.keptlog.cli.client.TopicName;
 import io.keptlog.cli.client.UserHeaders;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.StandardOutput;
 import io.keptlog.cli.terminal.Terminal;
+import io.keptlog.client.internal.PartitionCursor;
 import io.keptlog.domain.Offsets;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
@@ -26,7 +29,8 @@ final class ReadOptions {
         text,
         raw,
         full,
-        json
+        json,
+        events
     }
 
     private final OutputStream out = new BufferedOutputStream(System.out);
@@ -46,9 +50,15 @@ final class ReadOptions {
             paramLabel = "FORMAT",
             defaultValue = "text",
             description =
-                    "text (the payload and a line feed), raw (only the payload), full (partition/offset, time, headers, payload) or json."
+                    "text (the payload and a line feed), raw (only the payload), full (partition/offset, time, headers, payload), json (payload in base64) or events (JSON with key, content type and a readable payload)."
                             + " Default: ${DEFAULT-VALUE}.")
     private Format format = Format.text;
+
+    /** Opens a partition so that its replies have what the format needs. */
+    PartitionCursor cursor(ServerClient client, TopicName topic, int partition, String start) {
+        PartitionCursor cursor = client.cursor(topic, partition, persisted, start);
+        return format == Format.events ? cursor.withEvents() : cursor;
+    }
 
     long count() {
         return count == null ? Long.MAX_VALUE : count;
@@ -98,6 +108,7 @@ final class ReadOptions {
                 out.write(printable(prefix.getBytes(StandardCharsets.UTF_8)));
                 out.write(printable(payload(message)));
             }
+            case events -> out.write(printable(EventLine.of(message.path("event"), payload(message))));
             case json -> {
                 Map<String, Object> line = new LinkedHashMap<>();
                 line.put("partition_id", partitionId);

@@ -80,7 +80,7 @@ public final class TailCommand extends ServerCommand {
         var left = new AtomicLong(options.count());
         List<Callable<Boolean>> tasks = new ArrayList<>();
         for (int one : partitions) {
-            var reader = client.cursor(topic, one, options.persisted, start());
+            var reader = options.cursor(client, topic, one, start());
             tasks.add(() -> follow(client, reader, left));
         }
         Follower.runAll(tasks, !follow);

@@ -14,6 +14,7 @@ import io.keptlog.cli.terminal.Progress;
 import io.keptlog.cli.terminal.StopSignal;
 import io.keptlog.cli.terminal.Terminal;
 import io.keptlog.cli.terminal.Time;
+import io.keptlog.client.Message;
 import io.keptlog.client.internal.Answer;
 import io.keptlog.client.internal.Retry;
 import io.keptlog.client.internal.ServerRefused;
@@ -24,6 +25,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.HttpURLConnection;
+import java.net.http.HttpRequest.BodyPublishers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -34,6 +36,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
@@ -72,7 +75,7 @@ public final class ProduceCommand extends ServerCommand {
     @Option(
             names = "--key",
             paramLabel = "KEY",
-            description = "Choose the partition by this key; the same key always leads to the same partition.")
+            description = "Key of every message. It is stored, and the same key always leads to the same partition.")
     private @Nullable String key;
 
     @Option(
@@ -82,6 +85,9 @@ public final class ProduceCommand extends ServerCommand {
             description =
                     "A header for every message; can be repeated, also with the same name. Messages with headers must not be empty.")
     private List<UserHeaders.Header> userHeaders = new ArrayList<>();
+
+    @Mixin
+    private final EventOptions events = new EventOptions();
 
     @Option(names = "--whole", description = "Send each file, or all of standard input, as one message, byte for byte.")
     private boolean whole;
@@ -143,8 +149,11 @@ public final class ProduceCommand extends ServerCommand {
         if (partition != null && key != null) {
             throw nothingSent("use either --partition or --key, not both");
         }
-        if (key != null && !key.matches(PRINTABLE)) {
-            throw nothingSent("--key must be printable ASCII without spaces at its ends");
+        if (events.areGiven()) {
+            checkForEvents();
+        } else if (key != null && !key.matches(PRINTABLE)) {
+            throw nothingSent(
+                    "--key must be printable ASCII without spaces at its ends. With --split, it can be any text");
         }
         for (Path file : files) {
             if (!Files.isRegularFile(file) || !Files.isReadable(file)) {
@@ -156,6 +165,10 @@ public final class ProduceCommand extends ServerCommand {
                     lines(in, file.toString(), note -> {}).close();
                 }
             }
+        }
+        if (events.areGiven()) {
+            sendEvents(client);
+            return;
         }
         var producer = new Producer(
                 client,
@@ -175,12 +188,53 @@ public final class ProduceCommand extends ServerCommand {
         }
     }
 
+    private void checkForEvents() throws Misuse {
+        if (whole && events.split != null && events.split != EventOptions.Split.none) {
+            throw nothingSent("use either --whole or --split, not both");
+        }
+        whole |= events.split == EventOptions.Split.none;
+        if (key != null && events.keyFrom != null) {
+            throw nothingSent("use either --key or --key-from, not both");
+        }
+        if (key != null && key.contains("\uFFFD")) {
+            throw nothingSent("--key is not text in this locale. Set LC_ALL=C.UTF-8");
+        }
+        if (raw || ack.equals("none") || archived) {
+            throw nothingSent(
+                    "--key-from, --split and --content-type cannot be combined with --raw, --archived or --ack none");
+        }
+    }
+
+    private EventOptions.Split split() {
+        return whole ? EventOptions.Split.none : Objects.requireNonNullElse(events.split, EventOptions.Split.lines);
+    }
+
+    private void sendEvents(ServerClient client) throws IOException, InterruptedException {
+        boolean keyed = key != null || events.keyFrom != null;
+        Integer target = partition != null || keyed ? partition : anyPartition(client);
+        var source = new EventSource(split(), events, message -> {
+            Message all = (target == null ? message : message.withPartition(target)).withKey(key);
+            for (UserHeaders.Header header : userHeaders) {
+                all = all.withHeader(header.name(), header.value());
+            }
+            return all;
+        });
+        new EventUpload(topic, output).run(client, persisted, retryFor, sink -> {
+            try (var bar = new Progress("produce")) {
+                sendAll(
+                        bar,
+                        (in, name) -> source.read(
+                                whole ? bar.counting(in) : lines(bar.counting(in), name, System.err::println),
+                                name,
+                                sink));
+            }
+        });
+        source.warnOfMissingKeys();
+    }
+
     private void sendWithProgress(Producer producer) throws IOException, InterruptedException {
         try (var bar = new Progress("produce")) {
-            if (!files.isEmpty() || !Terminal.isAt(Terminal.INPUT)) {
-                bar.begins(totalBytes());
-            }
-            sendAll(producer, bar);
+            sendAll(bar, (in, name) -> sendInput(producer, in, name, bar));
         } catch (IOException | UncheckedIOException e) {
             if (output.isJson()) {
                 System.out.println(Output.json(Map.of("messages", producer.sent())));
@@ -218,26 +272,48 @@ public final class ProduceCommand extends ServerCommand {
         } else if (partition != null) {
             headers.put("Keptlog-Partition", partition.toString());
         } else {
-            headers.putAll(anyPartition(client));
+            Integer any = anyPartition(client);
+            // A server that does not tell the number of partitions does not store keys either.
+            headers.putAll(
+                    any != null
+                            ? Map.of("Keptlog-Partition", any.toString())
+                            : Map.of("Keptlog-Key", UUID.randomUUID().toString()));
         }
         return headers;
     }
 
-    private Map<String, String> anyPartition(ServerClient client) throws IOException, InterruptedException {
+    /** Null if the server does not tell this user how many partitions there are. */
+    private @Nullable Integer anyPartition(ServerClient client) throws IOException, InterruptedException {
+        int count = Retry.run(Producer.retries(retryFor), isRetry -> partitionCount(client));
+        if (count == 0) {
+            throw new Impossible("Topic " + topic + " has no partitions. " + TopicName.NO_PARTITIONS);
+        }
+        return count < 0 ? null : Integer.valueOf(ThreadLocalRandom.current().nextInt(count));
+    }
+
+    /** A user who may only send cannot read the topic, but learns the number from the reply to no events. Negative if that fails too. */
+    private int partitionCount(ServerClient client) throws IOException, InterruptedException {
         try {
-            int count = Retry.run(Producer.retries(retryFor), isRetry -> topic.partitionCount(client));
-            if (count == 0) {
-                throw new Impossible("Topic " + topic + " has no partitions. " + TopicName.NO_PARTITIONS);
-            }
-            return Map.of(
-                    "Keptlog-Partition",
-                    Integer.toString(ThreadLocalRandom.current().nextInt(count)));
+            return topic.partitionCount(client);
         } catch (ServerRefused e) {
             if (e.status() != HttpURLConnection.HTTP_FORBIDDEN) {
                 throw e;
             }
-            // A user who may only send cannot count the partitions.
-            return Map.of("Keptlog-Key", UUID.randomUUID().toString());
+        }
+        try {
+            List<String> count = client.send(
+                            "POST",
+                            topic.path() + "/events",
+                            BodyPublishers.ofString("{\"events\":[]}"),
+                            Map.of("Content-Type", "application/vnd.keptlog.events+json"))
+                    .header("Keptlog-Partitions-Count");
+            return count.isEmpty() ? -1 : Integer.parseInt(count.getFirst());
+        } catch (ServerRefused e) {
+            if (e.isTransient() && !e.isCode("upgrade_in_progress")) {
+                throw e;
+            }
+            // An older server. Any other cause fails the first messages too.
+            return -1;
         }
     }
 
@@ -250,13 +326,20 @@ public final class ProduceCommand extends ServerCommand {
         return files.isEmpty() ? -1 : total;
     }
 
-    private void sendAll(Producer producer, Progress bar) throws IOException, InterruptedException {
+    private interface Sender {
+        void send(InputStream in, String name) throws IOException, InterruptedException;
+    }
+
+    private void sendAll(Progress bar, Sender sender) throws IOException, InterruptedException {
+        if (!files.isEmpty() || !Terminal.isAt(Terminal.INPUT)) {
+            bar.begins(totalBytes());
+        }
         if (files.isEmpty()) {
-            sendInput(producer, System.in, "the input", bar);
+            sender.send(System.in, "the input");
         }
         for (Path file : files) {
             try (InputStream in = input(file.toString(), () -> Files.newInputStream(file))) {
-                sendInput(producer, in, file.toString(), bar);
+                sender.send(in, file.toString());
             }
         }
     }
@@ -279,7 +362,7 @@ public final class ProduceCommand extends ServerCommand {
     /** @throws Misuse the input is not text */
     private InputStream lines(InputStream in, String source, Consumer<String> notes) throws Misuse {
         try {
-            return raw ? in : TextInput.open(in, source, notes);
+            return raw ? in : TextInput.open(in, source, events.areGiven() ? split() : null, notes);
         } catch (Misuse e) {
             throw e;
         } catch (IOException e) {
@@ -359,7 +442,7 @@ public final class ProduceCommand extends ServerCommand {
         }
     }
 
-    private static UncheckedIOException unreadable(String what, IOException e) {
+    static UncheckedIOException unreadable(String what, IOException e) {
         String why = e instanceof EOFException || e instanceof ZipException
                 ? "its gzip data is cut off or damaged. Use --whole to send it as it is."
                 : e.getMessage();

@@ -21,6 +21,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.zip.GZIPInputStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Turns an input into bytes that can be split at line feeds: unpacks gzip, converts UTF-16 and UTF-32 to UTF-8, and drops a byte order mark.
@@ -57,7 +58,9 @@ final class TextInput {
      * @param notes gets a sentence for everything that the user may not expect
      * @throws Misuse the input is not text
      */
-    static InputStream open(InputStream input, String source, Consumer<String> notes) throws IOException {
+    static InputStream open(
+            InputStream input, String source, EventOptions.@Nullable Split split, Consumer<String> notes)
+            throws IOException {
         InputStream in = input;
         for (int layers = 0; layers <= LAYERS_MAX; layers++) {
             in = new BufferedInputStream(in, HEAD_BYTES);
@@ -72,7 +75,7 @@ final class TextInput {
                 in = new Utf8Converter(in, wide.get());
             } else {
                 requireText(head, start, source);
-                noteLineEnds(start, source, notes);
+                noteLineEnds(start, source, split, notes);
                 if (start.startsWith(UTF_8_MARK)) {
                     in.readNBytes(UTF_8_MARK.length());
                 }
@@ -133,10 +136,12 @@ final class TextInput {
         return c < '\007' || (c > '\r' && c < ' ' && c != '\033');
     }
 
-    private static void noteLineEnds(String start, String source, Consumer<String> notes) {
-        if (start.contains("\r\n")) {
+    /** @param split null for plain messages, which keep the CR */
+    private static void noteLineEnds(
+            String start, String source, EventOptions.@Nullable Split split, Consumer<String> notes) {
+        if (split == null && start.contains("\r\n")) {
             notes.accept("Lines of " + source + " end with CRLF. The CR stays a part of each message.");
-        } else if (start.contains("\r") && !start.contains("\n")) {
+        } else if (split != EventOptions.Split.array && start.contains("\r") && !start.contains("\n")) {
             notes.accept("Lines of " + source + " seem to end with CR, but only LF ends a message.");
         }
     }

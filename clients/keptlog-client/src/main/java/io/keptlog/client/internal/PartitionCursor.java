@@ -27,6 +27,7 @@ public final class PartitionCursor {
     private String start;
     private @Nullable String epoch;
     private @Nullable JsonNode context;
+    private boolean withEvents;
     private boolean hasReply;
     private long next;
 
@@ -57,6 +58,12 @@ public final class PartitionCursor {
         this.partition = partition;
         this.persistedOnly = persistedOnly;
         this.start = start;
+    }
+
+    /** Gives each message the member {@code event}: its form as an event, without the payload. */
+    public PartitionCursor withEvents() {
+        withEvents = true;
+        return this;
     }
 
     public int partition() {
@@ -121,6 +128,7 @@ public final class PartitionCursor {
                 + "&count=" + count
                 + (epoch == null ? "" : "&epoch=" + epoch)
                 + (context == null ? "" : "&context=" + Request.encoded(context.toString()))
+                + (withEvents ? "&with_event=true" : "")
                 + (persistedOnly ? "&visibility=persisted" : "")
                 + (waitMillis > 0 ? "&wait=" + waitMillis / MILLIS_PER_SECOND + "s" : "");
         try {

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli;
+
+import static java.nio.charset.StandardCharsets.UTF_16;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.cli.terminal.Output;
+import io.keptlog.http.ServerTest;
+import io.keptlog.system.harness.Client;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.test.web.server.LocalServerPort;
+
+/** {@code produce}, {@code tail} and {@code consume} with events. The API is the reference for splitting, keys and the printed form. */
+@ServerTest
+class EventCommandsTest {
+    @Autowired
+    private Client root;
+
+    @LocalServerPort
+    private int port;
+
+    @TempDir
+    private Path directory;
+
+    private CommandUser user;
+
+    @BeforeEach
+    void aUser() throws IOException {
+        user = CommandUser.of(root, port, directory);
+    }
+
+    private CommandRun produce(String topic, String options, byte[] input) {
+        return user.run("produce " + CommandUser.names(topic) + " " + options, input);
+    }
+
+    private List<String> stored(String topic) {
+        return root.get(topic + "/events?limit=1000&payload=base64")
+                .at("/events")
+                .valueStream()
+                .map(event -> event.path("partition_id") + "/" + event.path("offset") + " " + event.path("key") + " "
+                        + event.path("content_type") + " " + event.path("base64"))
+                .sorted()
+                .toList();
+    }
+
+    private CommandRun assertLikeTheApi(String options, String query, String type, byte[] input) {
+        String byCommand = root.newTopic(3);
+        String byApi = root.newTopic(3);
+        CommandRun run = produce(byCommand, options, input);
+        root.send("POST", byApi + "/events?" + query, input, "Content-Type", type)
+                .expect(201);
+        assertThat(run.exitCode()).as(run.err()).isZero();
+        assertThat(stored(byCommand)).isNotEmpty().isEqualTo(stored(byApi));
+        return run;
+    }
+
+    @Test
+    void linesGetTheKeysAndPartitionsThatTheApiGivesThem() {
+        String lines =
+                "{\"c\":{\"id\":\"m\\u00fc\"}}\r\n\r\n{\"c\":{\"id\":1.50}}\n{\"x\":[{}],\"c\":{\"id\":1,\"id\":true}}\n{\"c\": {\"id\": \"b\"}}";
+        for (byte[] saved : List.of(("\uFEFF" + lines).getBytes(UTF_8), lines.getBytes(UTF_16))) {
+            CommandRun run = assertLikeTheApi("--key-from /c/id -o json", "key_from=/c/id", Client.NDJSON, saved);
+            assertThat(run.out()).startsWith("{\"messages\":4,\"partitions\":[{");
+            assertThat(run.err()).doesNotContain("CR stays");
+        }
+        byte[] some = "{\"id\":null}\n{\"id\":7}\n".getBytes(UTF_8);
+        assertThat(assertLikeTheApi("--key-from /id --partition 1", "key_from=/id&partition_id=1", Client.NDJSON, some)
+                        .err())
+                .contains("no key in 1 of 2 messages");
+    }
+
+    @Test
+    void elementsKeepTheirBytesWhereverTheBuffersEnd() {
+        var random = new Random(33);
+        List<String> elements = new ArrayList<>();
+        for (int i = 0; i < 400; i++) {
+            String text = "\"" + "ü\\\"],".repeat(random.nextInt(i % 50 == 0 ? 20_000 : 100)) + "\"";
+            List<String> kinds =
+                    List.of(text, "-" + i + ".50e1", "null", "true", "[ " + text + ", []]", "{\"a\" :\n" + text + "}");
+            elements.add(" \n".repeat(random.nextInt(2))
+                    + kinds.get(random.nextInt(kinds.size()))
+                    + " ".repeat(random.nextInt(2)));
+        }
+        byte[] array = ("[" + String.join(",", elements) + "]\n").getBytes(UTF_8);
+
+        assertThat(assertLikeTheApi("--split array --key k", "split=array&key=k", Client.JSON, array)
+                        .out())
+                .startsWith("400 messages stored in");
+    }
+
+    @Test
+    void inputThatDoesNotFitTheOptionsIsNamed() {
+        String topic = root.newTopic(1);
+        Map.of(
+                        "--key-from /id|{\"id\":1}\nplain", "Line 2 of the input is not JSON",
+                        "--key-from /id|[{\"id\":1}]", "use --split array",
+                        "--key-from /id|{\"id\":{}}", "a string or a number",
+                        "--key-from id|{}", "JSON pointer",
+                        "--split array|{}", "does not begin with one",
+                        "--split array|[1,\n2", "not valid JSON in line 2",
+                        "--split array|[1][2]", "more JSON after the array",
+                        "--split lines --whole|a", "not both")
+                .forEach((given, expected) -> {
+                    String[] parts = given.split("\\|", 2);
+                    CommandRun run = produce(topic, parts[0], parts[1].getBytes(UTF_8));
+                    assertThat(run.exitCode()).as(given).isPositive();
+                    assertThat(run.err()).contains(expected);
+                });
+    }
+
+    @Test
+    void aKeyIsStoredOnlyIfOneIsGiven() throws IOException {
+        String topic = root.newTopic(1);
+        String name = root.newUser("{'global': {'send_messages': true}}");
+        Path password = Files.writeString(directory.resolve("other"), "a word");
+        var sender = new CommandUser(
+                root, "--url http://127.0.0.1:" + port + " --username " + name + " --password-file " + password);
+
+        produce(topic, "--key anna", "one".getBytes(UTF_8));
+        sender.run("produce " + CommandUser.names(topic) + " " + Files.writeString(directory.resolve("lines"), "two"));
+
+        assertThat(root.get(topic + "/events").at("/events").valueStream().map(event -> event.path("key")
+                        .asString("none")))
+                .containsExactly("anna", "none");
+    }
+
+    @Test
+    void tailAndConsumePrintEventsAsTheApiDoes() {
+        String topic = root.newTopic(1);
+        for (String json : List.of(
+                "{\"n\":\r\n 0.10000000000000000000001}",
+                "\uFEFF7",
+                "{broken",
+                "",
+                "\"\\ud800\"",
+                "[".repeat(101) + "]".repeat(101))) {
+            root.send("POST", topic + "/events?key=k", json, "Content-Type", Client.JSON, "Keptlog-Header-A", "b")
+                    .expect(201);
+        }
+        root.send("POST", topic + "/events", new byte[] {-1, 0}).expect(201);
+        produce(topic, "--split lines -H a=1", "42\n{}\n".getBytes(UTF_8));
+
+        for (String command : List.of("tail %s --no-follow -o events", "consume %s --consumer c -o events")) {
+            String printed =
+                    user.run(command.replace("%s", CommandUser.names(topic))).out();
+            assertThat(printed).contains("0.10000000000000000000001", "\"text\":\"42\"", "\"data\":{}");
+            assertThat(printed.lines().map(Output.JSON::readTree))
+                    .containsExactlyElementsOf(root.get(topic + "/events").at("/events"));
+        }
+    }
+}
