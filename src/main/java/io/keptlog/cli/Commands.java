@@ -2,6 +2,7 @@
 package io.keptlog.cli;
 
 import io.keptlog.cli.admin.ExplainCommand;
+import io.keptlog.cli.admin.GroupCommand;
 import io.keptlog.cli.admin.HealthCommand;
 import io.keptlog.cli.admin.ProfileCommand;
 import io.keptlog.cli.admin.RecoveryCommand;
@@ -30,6 +31,7 @@ import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.PasswordPrompt;
 import io.keptlog.cli.terminal.StandardOutput;
 import io.keptlog.cli.terminal.StopSignal;
+import io.keptlog.cli.work.WorkCommand;
 import io.keptlog.client.internal.ServerRefused;
 import io.keptlog.domain.Shutdown;
 import java.io.IOException;
@@ -72,6 +74,8 @@ public final class Commands {
         COMMANDS.put("produce", ProduceCommand.class);
         COMMANDS.put("tail", TailCommand.class);
         COMMANDS.put("consume", ConsumeCommand.class);
+        COMMANDS.put("work", WorkCommand.class);
+        COMMANDS.put("group", GroupCommand.class);
         COMMANDS.put("offset", OffsetCommand.class);
         COMMANDS.put("stream", StreamCommand.class);
         COMMANDS.put("topic", TopicCommand.class);
@@ -160,14 +164,18 @@ public final class Commands {
             return OptionalInt.of(CommandLine.ExitCode.USAGE);
         }
         // For an unknown command picocli suggests similar ones.
-        return OptionalInt.of(commands(arguments).execute(arguments));
+        return OptionalInt.of(commands(arguments)
+                // In the command of a worker, an argument such as @body.json belongs to that command.
+                .setExpandAtFiles(!arguments[0].equals("work"))
+                .execute(arguments));
     }
 
     /** Does not use the parser, because its errors must be JSON too. The --json of bench takes a file. */
     private static boolean asksForJson(String... arguments) {
-        String line = String.join("\n", arguments);
-        return JSON_OPTION.matcher(line).find()
-                || (!arguments[0].equals("bench") && List.of(arguments).contains("--json"));
+        List<String> own =
+                Stream.of(arguments).takeWhile(one -> !one.equals("--")).toList();
+        String line = String.join("\n", own);
+        return JSON_OPTION.matcher(line).find() || (!arguments[0].equals("bench") && own.contains("--json"));
     }
 
     /** All commands. */

@@ -25,7 +25,8 @@ import tools.jackson.databind.JsonNode;
 /** The scripts call this program again for each completion, because only it can ask the server for names. */
 @Command(
         name = "completion",
-        description = "Prints a shell script that completes commands, options, and the names of streams and topics.",
+        description =
+                "Prints a shell script that completes commands, options, and the names of streams, topics and groups.",
         footer = {
             "Bash: source <(keptlog completion bash)",
             "Zsh:  source <(keptlog completion zsh)",
@@ -195,11 +196,22 @@ final class CompletionCommand implements Callable<Integer> {
         }
 
         private Stream<String> values(ArgSpec parameter, List<String> parameters) {
-            fileExpected = List.of(parameter.auxiliaryTypes()).contains(Path.class);
+            fileExpected = List.of(parameter.auxiliaryTypes()).contains(Path.class)
+                    || parameter.paramLabel().equals("COMMAND");
             try {
                 return switch (parameter.paramLabel()) {
                     case "STREAM" -> names("/streams", "name");
                     case "TOPIC" -> names(ServerClient.path("streams", parameters.getFirst(), "topics"), "name");
+                    case "GROUP" -> parameters.size() < 2
+                            ? Stream.empty()
+                            : names(
+                                    ServerClient.path(
+                                            "streams",
+                                            parameters.get(0),
+                                            "topics",
+                                            parameters.get(1),
+                                            "consumer-groups"),
+                                    "name");
                     case "USER" -> names("/users", "username");
                     case "TOKEN" -> names("/personal-access-tokens", "name");
                     case "PROFILE" -> Profiles.load(System.getenv()).all().keySet().stream();

@@ -229,6 +229,7 @@ class CommandsTest {
                         .map(CommandSpec::name))
                 .containsOnly(
                         "keptlog",
+                        "group",
                         "offset",
                         "stream",
                         "topic",

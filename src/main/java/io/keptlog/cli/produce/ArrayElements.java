@@ -25,8 +25,8 @@ final class ArrayElements {
         this.source = source;
     }
 
-    /** Returns null after the last element. */
-    byte @Nullable [] next() throws IOException {
+    /** Returns no bytes after the last element. */
+    byte[] next() throws IOException {
         try {
             if (json == null) {
                 json = Output.JSON.createParser(in);
@@ -40,7 +40,7 @@ final class ArrayElements {
                 if (json.nextToken() != null) {
                     throw new Impossible("There is more JSON after the array in " + source + ".");
                 }
-                return null;
+                return new byte[0];
             }
             long begin = json.currentTokenLocation().getByteOffset();
             json.skipChildren().finishToken();

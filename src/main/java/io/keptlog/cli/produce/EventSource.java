@@ -85,7 +85,9 @@ final class EventSource {
     private void elements(InputStream in, String source, Sink sink) throws IOException {
         var elements = new ArrayElements(in, source);
         long count = 0;
-        for (byte[] element = next(elements::next, source); element != null; element = next(elements::next, source)) {
+        for (byte[] element = next(elements::next, source);
+                element.length > 0;
+                element = next(elements::next, source)) {
             long number = ++count;
             add(element, () -> "Element " + number + " of " + source, sink);
         }
@@ -100,12 +102,12 @@ final class EventSource {
         add(all, () -> "The content of " + source, sink);
     }
 
-    private interface Read<T extends @Nullable Object> {
+    private interface Read<T> {
         T run() throws IOException;
     }
 
     /** Keeps a failure of the input apart from a failure of the connection. */
-    private static <T extends @Nullable Object> T next(Read<T> read, String source) throws Impossible {
+    private static <T> T next(Read<T> read, String source) throws Impossible {
         try {
             return read.run();
         } catch (Impossible e) {

@@ -1,0 +1,288 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli.admin;
+
+import io.keptlog.cli.client.NumericNames;
+import io.keptlog.cli.client.ServerClient;
+import io.keptlog.cli.client.ServerCommand;
+import io.keptlog.cli.client.TopicName;
+import io.keptlog.cli.terminal.Misuse;
+import io.keptlog.cli.terminal.Output;
+import io.keptlog.cli.terminal.OutputOption;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+
+@Command(
+        name = "group",
+        description = "Manages consumer groups, and shows their lag and what holds them up.",
+        footer = ServerCommand.EXIT_CODES,
+        synopsisSubcommandLabel = "(list | show | create | update | pause | resume | reset | retry | skip | delete)",
+        subcommands = {
+            GroupCommand.ListAll.class,
+            GroupCommand.Show.class,
+            GroupCommand.Create.class,
+            GroupCommand.Update.class,
+            GroupCommand.Pause.class,
+            GroupCommand.Resume.class,
+            GroupCommand.Reset.class,
+            GroupCommand.Retry.class,
+            GroupCommand.Skip.class,
+            GroupCommand.Delete.class
+        })
+public final class GroupCommand {
+    private static final String GROUPS = "/consumer-groups";
+    private static final String OPTIONS =
+            "order (key, partition or none), start, lease, backoff, backoff_max, max_deliveries,"
+                    + " dead_letter_topic, on_dead_letter (block or skip), delay, paused or pause_after. Durations need a unit.";
+
+    @Command(
+            name = "list",
+            aliases = "ls",
+            description =
+                    "Lists groups with their lag: all, or those of a stream or topic. For a topic, also lists its plain consumers.")
+    static final class ListAll extends ServerCommand {
+        @Parameters(index = "0", arity = "0..1", paramLabel = "STREAM", description = "Name or ID of the stream.")
+        private @Nullable String stream;
+
+        @Parameters(index = "1", arity = "0..1", paramLabel = "TOPIC", description = "Name or ID of the topic.")
+        private @Nullable String topic;
+
+        @Mixin
+        private final OutputOption output = new OutputOption();
+
+        @Override
+        protected void run(ServerClient client) throws IOException {
+            ArrayNode rows = Output.JSON.createArrayNode();
+            JsonNode found = stream == null ? null : client.get(ServerClient.path("streams", stream));
+            boolean more = (found != null && topic != null)
+                    ? addOfTopic(client, found, topic, rows)
+                    : addAll(client, found, rows);
+            output.print(rows, GroupText.LIST, GroupText::listed);
+            if (more) {
+                Output.warn("there are more than the server lists at once.");
+            }
+            GroupText.warnIfIncomplete(rows);
+        }
+
+        private static boolean addAll(ServerClient client, @Nullable JsonNode stream, ArrayNode rows)
+                throws IOException {
+            JsonNode all = client.get(GROUPS);
+            for (JsonNode group : all.path("groups")) {
+                if (stream == null || group.path("stream_id").equals(stream.path("id"))) {
+                    rows.addObject().put("kind", "group").setAll((ObjectNode) group);
+                }
+            }
+            return all.path("more").asBoolean(false);
+        }
+
+        private static boolean addOfTopic(ServerClient client, JsonNode stream, String topic, ArrayNode rows)
+                throws IOException {
+            String path = ServerClient.path("streams", stream.path("id").asString(), "topics", topic);
+            JsonNode found = client.get(path);
+            ObjectNode place = rows.objectNode()
+                    .set("stream_id", stream.path("id"))
+                    .set("stream_name", stream.path("name"))
+                    .set("topic_id", found.path("id"))
+                    .set("topic_name", found.path("name"));
+            for (JsonNode group : client.get(path + GROUPS)) {
+                rows.addObject().put("kind", "group").setAll(place).setAll((ObjectNode) group);
+            }
+            JsonNode consumers = client.get(path + "/consumers");
+            for (JsonNode one : consumers.path("totals")) {
+                if (one.path("consumer_kind").asString().equals("consumer")) {
+                    String name = one.path(one.has("consumer_name") ? "consumer_name" : "consumer_id")
+                            .asString();
+                    rows.addObject()
+                            .put("kind", "consumer")
+                            .setAll(place)
+                            .put("name", name)
+                            .setAll((ObjectNode) one);
+                }
+            }
+            return consumers.path("more").asBoolean(false);
+        }
+    }
+
+    private abstract static class Subcommand extends ServerCommand {
+        @Mixin
+        final TopicName topic = new TopicName();
+
+        @Parameters(index = "2", paramLabel = "GROUP", description = "Name or ID of the group.")
+        String group = "";
+
+        @Mixin
+        final OutputOption output = new OutputOption();
+
+        String path() {
+            return topic.path() + GROUPS + ServerClient.path(group);
+        }
+
+        String title() {
+            return "group " + group + " of " + topic;
+        }
+
+        JsonNode change(ServerClient client, String method, String below, Object body)
+                throws IOException, InterruptedException {
+            requireUnambiguous(client);
+            return client.json(method, path() + below, body);
+        }
+
+        void requireUnambiguous(ServerClient client) throws IOException {
+            topic.requireUnambiguous(client);
+            NumericNames.requireUnambiguous(client, topic.path() + GROUPS, "name", group);
+        }
+    }
+
+    @Command(
+            name = "show",
+            aliases = "describe",
+            description = "Shows a group's options, its lag in each partition, and the messages and keys that block.")
+    static final class Show extends Subcommand {
+        @Override
+        protected void run(ServerClient client) throws IOException {
+            JsonNode found = client.get(path());
+            output.print(found, GroupText.details(topic.toString(), found));
+            GroupText.warnIfIncomplete(List.of(found));
+        }
+    }
+
+    @Command(
+            name = "create",
+            description = "Creates a group.",
+            footer =
+                    "Example: keptlog group create shop orders billing -c max_deliveries=5 -c dead_letter_topic=failed")
+    static final class Create extends Subcommand {
+        @Option(
+                names = {"-c", "--option"},
+                paramLabel = "KEY=VALUE",
+                description = "An option: " + OPTIONS)
+        private Map<String, String> options = new HashMap<>();
+
+        @Override
+        protected void run(ServerClient client) throws IOException, InterruptedException {
+            NumericNames.requireName(group);
+            JsonNode created = client.json("POST", topic.path() + GROUPS, Map.of("name", group, "options", options));
+            output.print(
+                    created, "Created " + title() + " (ID " + created.path("id").asString() + ").");
+        }
+    }
+
+    @Command(name = "update", description = "Changes a group. Options that you don't name keep their values.")
+    static final class Update extends Subcommand {
+        @Option(
+                names = {"-c", "--option"},
+                paramLabel = "KEY=VALUE",
+                description = "An option to change: " + OPTIONS)
+        private Map<String, String> options = new HashMap<>();
+
+        @Option(names = "--reset", paramLabel = "KEY", description = "An option that returns to its default.")
+        private List<String> reset = List.of();
+
+        @Override
+        protected void run(ServerClient client) throws IOException, InterruptedException {
+            if (options.isEmpty() && reset.isEmpty()) {
+                throw new Misuse("Nothing to change. Use -c KEY=VALUE or --reset KEY.");
+            }
+            change(client, "PUT", "", Map.of("options", options, "reset", reset));
+            output.printDone("updated", group, "Updated " + title() + ".");
+        }
+    }
+
+    @Command(
+            name = "pause",
+            description = "Stops handing out messages to workers. They can finish those that they have.")
+    static final class Pause extends Subcommand {
+        @Override
+        protected void run(ServerClient client) throws IOException, InterruptedException {
+            change(client, "PUT", "", Map.of("options", Map.of("paused", true)));
+            output.printDone("paused", group, "Paused " + title() + ".");
+        }
+    }
+
+    @Command(name = "resume", description = "Lets a paused group go on.")
+    static final class Resume extends Subcommand {
+        @Override
+        protected void run(ServerClient client) throws IOException, InterruptedException {
+            change(client, "PUT", "", Map.of("options", Map.of("paused", false)));
+            output.printDone("resumed", group, "Resumed " + title() + ".");
+        }
+    }
+
+    @Command(name = "reset", description = "Moves a group in all partitions, and ends its open claims.")
+    static final class Reset extends Subcommand {
+        @Option(
+                names = "--to",
+                required = true,
+                paramLabel = "WHERE",
+                description = "first, now, a time such as 2026-11-30T16:00:00Z, or an age such as 15m.")
+        private String to = "";
+
+        @Option(names = "--yes", description = "Confirm that messages are repeated or skipped.")
+        private boolean sure;
+
+        @Override
+        protected void run(ServerClient client) throws IOException, InterruptedException {
+            if (!sure) {
+                throw new Misuse(
+                        "Nothing was changed. Add --yes to reset " + title() + ", which repeats or skips messages.");
+            }
+            change(client, "POST", "/reset", Map.of("to", to.replaceFirst(" ago$", "")));
+            output.printDone("reset", group, "Reset " + title() + " to " + to + ".");
+        }
+    }
+
+    private abstract static class Unblock extends Subcommand {
+        @Parameters(index = "3", paramLabel = "MESSAGE", description = "PARTITION/OFFSET, as 'group show' lists it.")
+        String message = "";
+
+        void unblock(ServerClient client, String verb) throws IOException, InterruptedException {
+            if (!message.matches("[0-9]+/[0-9]+")) {
+                throw new Misuse("MESSAGE must be PARTITION/OFFSET, such as 0/41.");
+            }
+            change(client, "POST", "/blocked/" + message + "/" + verb, Map.of());
+        }
+    }
+
+    @Command(name = "retry", description = "Hands out a blocked message again.")
+    static final class Retry extends Unblock {
+        @Override
+        protected void run(ServerClient client) throws IOException, InterruptedException {
+            unblock(client, "retry");
+            output.printDone("retried", message, "Message " + message + " will be delivered again.");
+        }
+    }
+
+    @Command(name = "skip", description = "Gives up a blocked message, so that those behind it can go on.")
+    static final class Skip extends Unblock {
+        @Override
+        protected void run(ServerClient client) throws IOException, InterruptedException {
+            unblock(client, "skip");
+            output.printDone("skipped", message, "Skipped message " + message + ".");
+        }
+    }
+
+    @Command(name = "delete", description = "Deletes a group with its progress. The messages stay.")
+    static final class Delete extends Subcommand {
+        @Option(names = "--yes", description = "Confirm the deletion.")
+        private boolean sure;
+
+        @Override
+        protected void run(ServerClient client) throws IOException, InterruptedException {
+            if (!sure) {
+                throw new Misuse("Nothing was deleted. Add --yes to delete " + title() + " and its progress.");
+            }
+            requireUnambiguous(client);
+            client.delete(path());
+            output.printDone("deleted", group, "Deleted " + title() + ".");
+        }
+    }
+}

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli.admin;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.keptlog.cli.terminal.Output;
+import io.keptlog.cli.terminal.Table;
+import io.keptlog.cli.terminal.Terminal;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.StringJoiner;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
+
+/** Groups and plain consumers as text. */
+final class GroupText {
+    static final Table LIST = new Table(
+            "TOPIC", "NAME", "KIND", "LAG", "OLDEST", "CLAIMS", "RETRYING", "DEAD LETTERS", "BLOCKED", "STATE");
+    private static final Table PARTITIONS =
+            new Table("PARTITION", "STORED OFFSET", "LAG", "OLDEST", "CLAIMS", "RETRYING", "DEAD LETTERS", "BLOCKED");
+    private static final Table BLOCKED = new Table("MESSAGE", "KEY", "DELIVERIES", "REASON");
+    private static final Table KEYS = new Table("MESSAGE", "KEY", "WAITING");
+    private static final String NONE = "-";
+    private static final int KEY_SHOWN_CHARS = 60;
+
+    private GroupText() {}
+
+    static List<String> listed(JsonNode one) {
+        List<String> row = new ArrayList<>(List.of(
+                safe(one.path("stream_name")) + "/" + safe(one.path("topic_name")),
+                safe(one.path("name")),
+                safe(one.path("kind"))));
+        row.addAll(counts(one));
+        row.add(state(one));
+        return row;
+    }
+
+    private static List<String> counts(JsonNode one) {
+        return List.of(
+                safe(one.path("lag_messages")),
+                one.path("lag_messages").asLong(0) == 0
+                        ? NONE
+                        : Output.duration(Math.round(one.path("lag_seconds").asDouble(0) * 1000)),
+                safe(one.path("open_claims")),
+                safe(one.path("retrying")),
+                safe(one.path("dead_letters")),
+                safe(one.path("blocked")));
+    }
+
+    private static String state(JsonNode one) {
+        var words = new StringJoiner(", ").setEmptyValue("ok");
+        if (one.path("paused").asBoolean(false)) {
+            words.add("paused");
+        }
+        if (one.path("blocked").asLong(0) > 0) {
+            words.add("blocked");
+        }
+        if (one.path("lost").asLong(0) > 0) {
+            words.add("lost " + Output.count(one.path("lost").asLong(), "message"));
+        }
+        if (one.path("holds_back_retention").asBoolean(false)) {
+            words.add("holds back retention");
+        }
+        if (!one.path("complete").asBoolean(true)) {
+            words.add("incomplete");
+        }
+        return words.toString();
+    }
+
+    static void warnIfIncomplete(Iterable<JsonNode> all) {
+        for (JsonNode one : all) {
+            if (!one.path("complete").asBoolean(true)) {
+                Output.warn("a partition did not answer in time, so the counts may be too low.");
+                return;
+            }
+        }
+    }
+
+    static String details(String topic, JsonNode group) {
+        var text = new StringJoiner("\n");
+        text.add("Group " + safe(group.path("name")) + " (ID "
+                + group.path("id").asString() + ") of " + topic + ": " + state(group));
+        if (group.hasNonNull("pause_reason")) {
+            text.add("It has paused itself: " + safe(group.path("pause_reason")));
+        }
+        text.add("Options: "
+                + group.path("options")
+                        .propertyStream()
+                        .map(option ->
+                                option.getKey() + "=" + safe(option.getValue().path("value")))
+                        .collect(Collectors.joining(" ")));
+        List<JsonNode> rows = new ArrayList<>(group.path("partitions").values());
+        if (rows.size() > 1) {
+            rows.add(group);
+        }
+        text.add("").add(PARTITIONS.text(rows, GroupText::partition));
+        for (JsonNode one : group.path("partitions")) {
+            if (one.hasNonNull("hindrance")) {
+                text.add("Partition " + safe(one.path("partition_id")) + ": " + safe(one.path("hindrance")));
+            }
+        }
+        if (!group.path("blocked_messages").isEmpty()) {
+            text.add("\nBlocked messages; decide with 'keptlog group retry' or 'keptlog group skip':")
+                    .add(BLOCKED.text(
+                            group.path("blocked_messages"),
+                            one -> List.of(
+                                    message(one),
+                                    key(one),
+                                    safe(one.path("delivery_count")),
+                                    safe(one.path("reason")))));
+        }
+        if (!group.path("blocking_keys").isEmpty()) {
+            text.add("\nKeys behind which most messages wait:")
+                    .add(KEYS.text(
+                            group.path("blocking_keys"),
+                            one -> List.of(message(one), key(one), safe(one.path("waiting")))));
+        }
+        return text.toString();
+    }
+
+    private static List<String> partition(JsonNode one) {
+        return Stream.concat(
+                        Stream.of(one.path("partition_id").asString("all"), safe(one.path("stored_offset"))),
+                        counts(one).stream())
+                .toList();
+    }
+
+    private static String message(JsonNode one) {
+        return safe(one.path("partition_id")) + "/" + safe(one.path("offset"));
+    }
+
+    private static String key(JsonNode one) {
+        JsonNode key = one.path("key");
+        String text = key.isObject() ? "base64:" + safe(key.path("base64")) : safe(key);
+        return text.codePointCount(0, text.length()) <= KEY_SHOWN_CHARS
+                ? text
+                : text.substring(0, text.offsetByCodePoints(0, KEY_SHOWN_CHARS)) + "...";
+    }
+
+    /** Senders choose keys, and workers reasons, so each stays in its line and cannot control the terminal. */
+    private static String safe(JsonNode value) {
+        String text = value.isNull() ? "" : value.asString("");
+        return text.isEmpty()
+                ? NONE
+                : new String(Terminal.escaped(text.getBytes(UTF_8)), UTF_8)
+                        .replace("\n", "\\x0a")
+                        .replace("\t", "\\x09");
+    }
+}

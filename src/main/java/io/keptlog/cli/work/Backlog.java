@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli.work;
+
+import io.keptlog.cli.client.ServerClient;
+import io.keptlog.cli.terminal.Impossible;
+import io.keptlog.cli.terminal.Output;
+import io.keptlog.client.internal.ServerRefused;
+import java.io.IOException;
+import tools.jackson.databind.JsonNode;
+
+/**
+ * Finds out whether a group has work left. An empty claim does not tell: messages may wait for a retry, or be with another worker that can
+ * still fail. For one thread.
+ */
+final class Backlog {
+    private static final long MOVING = -1;
+
+    private final ServerClient client;
+    private final String groupPath;
+    private final int threads;
+    private long lookedAt;
+    /** The lag with which the group first seemed to be blocked, and the count of empty claims at that time. */
+    private long blockedLag = MOVING;
+
+    private long blockedAt;
+
+    Backlog(ServerClient client, String groupPath, int threads) {
+        this.client = client;
+        this.groupPath = groupPath;
+        this.threads = threads;
+    }
+
+    /**
+     * Asks the server only if there was an empty claim since the last call.
+     *
+     * @param emptyClaims of this worker so far
+     * @throws Impossible messages are left, but the group cannot go on without an operator
+     */
+    boolean isFinished(long emptyClaims) throws IOException {
+        if (emptyClaims == lookedAt) {
+            return false;
+        }
+        lookedAt = emptyClaims;
+        JsonNode group;
+        try {
+            group = client.get(groupPath);
+        } catch (IOException e) {
+            if (e instanceof ServerRefused refused && !refused.isTransient()) {
+                throw e;
+            }
+            // The worker reports the outage.
+            return false;
+        }
+        long lag = group.path("lag_messages").asLong();
+        boolean quiet =
+                group.path("complete").asBoolean() && group.path("open_claims").asLong() == 0;
+        if (quiet && lag == 0) {
+            return true;
+        }
+        if (quiet && group.path("paused").asBoolean()) {
+            throw stuck(lag, "it is paused");
+        }
+        long blocked = group.path("blocked").asLong();
+        if (!quiet || blocked == 0 || group.path("retrying").asLong() > 0) {
+            blockedLag = MOVING;
+        } else if (lag != blockedLag) {
+            blockedLag = lag;
+            blockedAt = emptyClaims;
+        } else if (lag == blocked || emptyClaims - blockedAt > threads) {
+            // Some thread has begun a claim since then and got nothing, so the group was not just between two claims.
+            throw stuck(lag, "it is blocked by " + Output.count(blocked, "dead letter"));
+        }
+        return false;
+    }
+
+    private static Impossible stuck(long lag, String why) {
+        return new Impossible("The group has " + Output.count(lag, "message") + " left, but " + why
+                + ". 'keptlog group show' tells more.");
+    }
+}

@@ -1,0 +1,272 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli.work;
+
+import io.keptlog.cli.client.ServerClient;
+import io.keptlog.cli.client.ServerCommand;
+import io.keptlog.cli.client.TopicName;
+import io.keptlog.cli.terminal.Misuse;
+import io.keptlog.cli.terminal.Output;
+import io.keptlog.cli.terminal.OutputOption;
+import io.keptlog.cli.terminal.StandardOutput;
+import io.keptlog.cli.terminal.StopSignal;
+import io.keptlog.cli.terminal.Time;
+import io.keptlog.client.EventHandler;
+import io.keptlog.client.KeptlogClient;
+import io.keptlog.client.Worker;
+import io.keptlog.client.internal.Answer;
+import io.keptlog.client.internal.Retry;
+import io.keptlog.client.internal.ServerRefused;
+import java.io.IOException;
+import java.net.HttpURLConnection;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
+
+@Command(
+        name = "work",
+        description = {
+            "Runs a command for each message, or posts it to a URL. Workers of one group share the messages; those of one key stay in order."
+                    + " Creates the group if it does not exist.",
+            "The command gets the payload on standard input, and KEPTLOG_KEY, KEPTLOG_OFFSET, KEPTLOG_DELIVERY_COUNT, KEPTLOG_HEADER_NAME and"
+                    + " more in its environment. Its exit code decides: 0 acknowledges the message, 65 makes it a dead letter, 126 and 127 stop"
+                    + " the worker, and any other retries it."
+        },
+        footer = {
+            "Example: keptlog work shop orders --group billing --parallel 4 -- ./handle.sh",
+            ServerCommand.EXIT_CODES
+        })
+public final class WorkCommand extends ServerCommand {
+    private static final int PARALLEL_MAX = 1_000;
+    private static final Duration TIME_MAX = Duration.ofDays(365);
+    private static final Duration COMMAND_TIMEOUT = Duration.ofHours(1);
+    private static final Duration POST_TIMEOUT = Duration.ofSeconds(30);
+    /** Handlers keep their own time. The library steps in only if one fails to. */
+    private static final Duration HANDLER_SLACK = Duration.ofMinutes(2);
+    /** For ending the commands that are still running, and giving their messages back. */
+    private static final Duration CLEANUP_MAX = Duration.ofSeconds(10);
+
+    @Mixin
+    private final TopicName topic = new TopicName();
+
+    @Parameters(
+            index = "2..*",
+            paramLabel = "COMMAND",
+            description = "The program and its arguments, after --. No shell is involved.")
+    private List<String> command = List.of();
+
+    @Option(names = "--group", required = true, paramLabel = "GROUP", description = "Name or ID of the consumer group.")
+    private String group = "";
+
+    @Option(names = "--parallel", paramLabel = "N", description = "How many messages to handle at once. Default: 1.")
+    private int parallel = 1;
+
+    @Option(
+            names = "--until-empty",
+            description =
+                    "Exit when the group has finished all messages, also their retries; with code 1 if it is paused"
+                            + " or blocked. Default: wait for more.")
+    private boolean untilEmpty;
+
+    @Option(
+            names = "--timeout",
+            paramLabel = "TIME",
+            converter = Time.class,
+            description = "End a delivery that takes longer, and retry it. Default: 1h, or 30s with --post-to.")
+    private @Nullable Duration timeout;
+
+    @Option(
+            names = "--lease",
+            paramLabel = "TIME",
+            converter = Time.class,
+            description = "How soon others get the messages of this worker if it dies. Default: the group's lease.")
+    private @Nullable Duration lease;
+
+    @Option(
+            names = "--shutdown-timeout",
+            paramLabel = "TIME",
+            converter = Time.class,
+            description = "How long running deliveries may go on after SIGTERM or Ctrl-C. Default: 20s.")
+    private Duration shutdownTimeout = Duration.ofSeconds(20);
+
+    @Option(
+            names = "--retry-for",
+            paramLabel = "TIME",
+            converter = Time.class,
+            description = "Give up when the server, or the URL of --post-to, is away for so long. Default: never.")
+    private @Nullable Duration retryFor;
+
+    @Option(
+            names = "--keep-env",
+            paramLabel = "NAME",
+            description =
+                    "Pass this KEPTLOG_ variable on to the command; can be repeated. The others are removed, because"
+                            + " they may hold secrets.")
+    private List<String> keptVariables = List.of();
+
+    @Option(
+            names = "--post-to",
+            paramLabel = "URL",
+            description = "Post each message to this URL instead, signed as Standard Webhooks specifies.")
+    private @Nullable String postTo;
+
+    @Option(
+            names = "--secret-file",
+            paramLabel = "FILE",
+            description = "File with the signing secret (whsec_...) in its first line. Default: "
+                    + WebhookSigner.VARIABLE + ".")
+    private @Nullable Path secretFile;
+
+    @Option(
+            names = "--post-ca-file",
+            paramLabel = "FILE",
+            description = "PEM file with the CA certificates to trust for --post-to.")
+    private @Nullable Path postCaFile;
+
+    @Mixin
+    private final OutputOption output = new OutputOption();
+
+    @Override
+    protected void run(ServerClient client) throws IOException, InterruptedException {
+        checkArguments();
+        var state = new WorkState(retryFor);
+        Duration limit = Objects.requireNonNullElse(timeout, postTo == null ? COMMAND_TIMEOUT : POST_TIMEOUT);
+        if (postTo == null) {
+            Map<String, String> names = Map.of("STREAM", topic.stream(), "TOPIC", topic.topic(), "GROUP", group);
+            work(
+                    client,
+                    state,
+                    limit,
+                    new CommandHandler(command, new EventEnvironment(names, keptVariables), limit, state));
+            return;
+        }
+        WebhookSigner signer = WebhookSigner.load(secretFile, System.getenv());
+        try (var webhook = new WebhookHandler(postTo, signer, postCaFile, limit, state)) {
+            work(client, state, limit, webhook);
+        }
+    }
+
+    private void checkArguments() throws Misuse {
+        require(postTo != null || !command.isEmpty(), "Give a command after --, or a URL with --post-to.");
+        require(postTo == null || command.isEmpty(), "Use either a command or --post-to, not both.");
+        require(
+                postTo != null || (secretFile == null && postCaFile == null),
+                "--secret-file and --post-ca-file need --post-to.");
+        require(postTo == null || keptVariables.isEmpty(), "--keep-env needs a command.");
+        require(parallel >= 1 && parallel <= PARALLEL_MAX, "--parallel must be between 1 and " + PARALLEL_MAX + ".");
+        require(
+                timeout == null || (timeout.isPositive() && timeout.compareTo(TIME_MAX) <= 0),
+                "--timeout must be more than 0 and at most 365d.");
+        require(shutdownTimeout.compareTo(TIME_MAX) <= 0, "--shutdown-timeout must be at most 365d.");
+    }
+
+    private static void require(boolean condition, String otherwise) throws Misuse {
+        if (!condition) {
+            throw new Misuse(otherwise);
+        }
+    }
+
+    private void work(ServerClient client, WorkState state, Duration limit, EventHandler handler)
+            throws IOException, InterruptedException {
+        String groupPath = topic.path() + ServerClient.path("consumer-groups", group);
+        lookAtGroup(client, groupPath);
+        var backlog = new Backlog(client, groupPath, parallel);
+        var ended = new CountDownLatch(1);
+        StopSignal signal = StopSignal.running(() -> endAfterSignal(state, ended));
+        try (signal;
+                KeptlogClient library = client.library()) {
+            StandardOutput.interruptWhenClosed();
+            Worker worker = settings(library, limit).listener(state).start(state.counting(handler));
+            state.onStop(worker::stop);
+            try {
+                while (!state.awaitStop(WorkState.LOOK_INTERVAL)) {
+                    state.giveUpIfAwayTooLong();
+                    if (untilEmpty && backlog.isFinished(state.emptyClaims())) {
+                        break;
+                    }
+                }
+            } finally {
+                state.stop();
+                worker.close();
+                printSummary(state.summary());
+            }
+            state.throwIfFailed();
+        } finally {
+            ended.countDown();
+        }
+    }
+
+    /** Standard output belongs to the commands, unless JSON is asked for. */
+    private void printSummary(WorkState.Summary summary) {
+        if (output.isJson()) {
+            System.out.println(Output.json(summary));
+        } else {
+            System.err.println("Deliveries: " + summary.done() + " done, " + summary.failed() + " failed, "
+                    + summary.rejected() + " rejected.");
+        }
+    }
+
+    private Worker.Builder settings(KeptlogClient library, Duration limit) throws Misuse {
+        try {
+            Worker.Builder settings = library.newWorker(topic.stream(), topic.topic(), group)
+                    .concurrency(parallel)
+                    .handlerTimeout(limit.plus(HANDLER_SLACK))
+                    .shutdownTimeout(shutdownTimeout);
+            return lease == null ? settings : settings.lease(lease);
+        } catch (IllegalArgumentException e) {
+            throw new Misuse(Output.reason(e));
+        }
+    }
+
+    /** Says what might surprise. The worker itself creates the group, and waits for a server that is away. */
+    private void lookAtGroup(ServerClient client, String groupPath) throws IOException {
+        try {
+            if (findGroup(client, groupPath).path("paused").asBoolean(false)) {
+                System.err.println("Group " + group + " is paused. 'keptlog group resume' lets it go on.");
+            }
+        } catch (IOException e) {
+            boolean mayOnlyClaim =
+                    e instanceof ServerRefused refused && refused.status() == HttpURLConnection.HTTP_FORBIDDEN;
+            if (mayOnlyClaim ? untilEmpty : !Retry.isTransient(e)) {
+                throw e;
+            }
+        }
+    }
+
+    private JsonNode findGroup(ServerClient client, String groupPath) throws IOException {
+        try {
+            return client.get(groupPath);
+        } catch (ServerRefused e) {
+            // A number is an ID, which cannot be created.
+            if (e.status() != HttpURLConnection.HTTP_NOT_FOUND || group.matches("[0-9]+")) {
+                throw e;
+            }
+            // Fails if it is the topic that is missing.
+            client.get(topic.path());
+            System.err.println("Creating consumer group " + group + ", which starts at the oldest message.");
+            return Answer.NOTHING;
+        }
+    }
+
+    /** A worker is meant to be ended by a signal, so it reports success instead of the JVM's 143 or 130. */
+    private void endAfterSignal(WorkState state, CountDownLatch ended) {
+        state.stop();
+        try {
+            if (ended.await(shutdownTimeout.plus(CLEANUP_MAX).toMillis(), TimeUnit.MILLISECONDS)
+                    && !state.hasFailed()) {
+                Runtime.getRuntime().halt(0);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.cli.terminal.Output;
+import io.keptlog.http.ServerTest;
+import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.WorkGroup;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.test.web.server.LocalServerPort;
+import tools.jackson.databind.JsonNode;
+
+@ServerTest
+class GroupCommandTest {
+    @Autowired
+    private Client root;
+
+    @LocalServerPort
+    private int port;
+
+    private CommandUser user;
+    private WorkGroup group;
+    private String names;
+
+    @BeforeEach
+    void aGroup(@TempDir Path directory) throws IOException {
+        user = CommandUser.of(root, port, directory);
+        group = new WorkGroup(root, root.newTopic(1), "billing");
+        names = CommandUser.names(group.topic());
+        assertThat(done("create", "-c max_deliveries=5")).startsWith("Created group billing of ");
+    }
+
+    private CommandRun run(String verb, String rest) {
+        return user.run(("group " + verb + " " + names + " billing " + rest).strip());
+    }
+
+    private String done(String verb, String rest) {
+        CommandRun run = run(verb, rest);
+        assertThat(run.exitCode()).as(run.err()).isZero();
+        return run.out();
+    }
+
+    @Test
+    void showsWhatBlocksAndRetriesOrSkipsIt() {
+        group.fill("a%1B%0A", "a%1B%0A", "a%1B%0A").rejectNext();
+        group.claim("").expect(204);
+
+        assertThat(done("show", ""))
+                .contains(": blocked", "max_deliveries=5")
+                .containsPattern("0/0 +a\\\\x1b\\\\x0a +1 +no such customer")
+                .containsPattern("WAITING\n0/0 +\\S+ +2");
+        assertThat(done("retry", "0/0 -o json")).isEqualTo("{\"retried\":\"0/0\"}\n");
+        group.rejectNext();
+        done("skip", "0/0");
+        assertThat(WorkGroup.offsets(group.claim(""))).containsExactly(1L);
+        assertThat(run("skip", "0/2").exitCode()).isOne();
+        assertThat(run("skip", "2").err()).contains("PARTITION/OFFSET");
+        assertThat(Output.JSON
+                        .readTree(done("show", "-o json"))
+                        .path("open_claims")
+                        .asInt())
+                .isOne();
+    }
+
+    @Test
+    void listsTheLagOfGroupsAndPlainConsumers() {
+        group.fill("a", "b", "c");
+        root.storeOffset(group.topic(), 0, "reader", 0);
+
+        assertThat(user.run("group list " + names).out())
+                .containsPattern("billing +group +3 +\\d+ \\w+ +0 +0 +0 +0 +ok")
+                .containsPattern("reader +consumer +2 ");
+        JsonNode ofStream = Output.JSON.readTree(
+                user.run("group list " + names.split(" ")[0] + " -o json").out());
+        assertThat(ofStream).hasSize(1);
+        assertThat(ofStream.at("/0/lag_messages").asInt()).isEqualTo(3);
+        assertThat(user.run("group list nowhere").exitCode()).isOne();
+        assertThat(CommandRun.of("complete -- group show " + user.connection() + " " + names + " bi")
+                        .out())
+                .isEqualTo("billing\n");
+    }
+
+    @Test
+    void changesPausesResetsAndDeletes() {
+        group.fill("a", "b");
+
+        done("update", "-c lease=2m --reset max_deliveries");
+        done("pause", "");
+        group.get()
+                .has("/options/lease/value", "2m")
+                .has("/options/max_deliveries/value", "10")
+                .has("/paused", true);
+        assertThat(run("update", "-c lease=5").err()).contains("with its unit");
+        done("resume", "");
+        assertThat(run("reset", "--to now").exitCode()).isEqualTo(2);
+        group.get().has("/paused", false).has("/lag_messages", 2);
+        done("reset", "--to now --yes");
+        group.get().has("/lag_messages", 0);
+        assertThat(user.run("consume " + names + " --group billing").err())
+                .contains("does not share work", "keptlog work");
+        assertThat(run("delete", "").exitCode()).isEqualTo(2);
+        done("delete", "--yes");
+        root.get(group.path()).expect(404);
+    }
+}

@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.sun.net.httpserver.Headers;
+import com.sun.net.httpserver.HttpServer;
+import io.keptlog.http.ServerTest;
+import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.WorkGroup;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import javax.crypto.Mac;
+import javax.crypto.spec.SecretKeySpec;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.test.web.server.LocalServerPort;
+
+@ServerTest
+@Timeout(value = 3, unit = TimeUnit.MINUTES)
+class WorkCommandTest {
+    private static final byte[] SECRET = "a secret of at least 24 bytes".getBytes(UTF_8);
+
+    @Autowired
+    private Client root;
+
+    @LocalServerPort
+    private int port;
+
+    @TempDir
+    private Path directory;
+
+    private CommandUser user;
+    private String topic;
+
+    @BeforeEach
+    void aTopic() throws IOException {
+        user = CommandUser.of(root, port, directory);
+        topic = root.newTopic(1);
+    }
+
+    private CommandRun work(String group, String rest) {
+        return user.run("work " + CommandUser.names(topic) + " --group " + group + " --until-empty " + rest);
+    }
+
+    private Path program(String text) throws IOException {
+        Path file = Files.writeString(Files.createTempFile(directory, "handle", ".sh"), text);
+        return Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rwx------"));
+    }
+
+    private Path script(String lines) throws IOException {
+        return program("#!/bin/sh\ncd " + directory + "\n" + lines + "\n");
+    }
+
+    @Test
+    void aCommandGetsTheExactPayloadAndTheRestInItsEnvironment() throws IOException {
+        byte[] payload = new byte[300_000];
+        payload[7] = -1;
+        root.send(
+                        "POST",
+                        topic + "/events?key=%24(touch%20made)",
+                        payload,
+                        "Content-Type",
+                        "image/png",
+                        "Keptlog-Header-Trace-Id",
+                        "a b")
+                .expect(201);
+        root.send("POST", topic + "/events?key=a%00b", "x").expect(201);
+        Path handler = script("cat > in$KEPTLOG_OFFSET; env > env$KEPTLOG_OFFSET; echo \"$*\" > arguments");
+
+        CommandRun run = work("new", "-o json -- " + handler + " @" + handler + " --help");
+
+        assertThat(run.exitCode()).as(run.err()).isZero();
+        assertThat(run.err()).contains("Creating consumer group new");
+        assertThat(run.out()).isEqualTo("{\"done\":2,\"failed\":0,\"rejected\":0}\n");
+        assertThat(directory.resolve("in0")).hasBinaryContent(payload);
+        assertThat(Files.readAllLines(directory.resolve("env0")))
+                .contains(
+                        "KEPTLOG_KEY=$(touch made)",
+                        "KEPTLOG_CONTENT_TYPE=image/png",
+                        "KEPTLOG_HEADER_TRACE_ID=a b",
+                        "KEPTLOG_PARTITION=0",
+                        "KEPTLOG_DELIVERY_COUNT=1",
+                        "KEPTLOG_GROUP=new");
+        assertThat(Files.readString(directory.resolve("env1")))
+                .contains("KEPTLOG_KEY_BASE64=YQBi")
+                .doesNotContain("KEPTLOG_KEY=");
+        assertThat(directory.resolve("arguments")).hasContent("@" + handler + " --help");
+        assertThat(directory.resolve("made")).doesNotExist();
+    }
+
+    @Test
+    void theExitCodeDecidesAndAJobMayOutlastItsLease() throws IOException {
+        WorkGroup group = WorkGroup.create(root, topic, "'backoff': '10ms', 'max_deliveries': 2, 'lease': '2s'")
+                .fill("slow", "flaky", "flaky", "bad", "bad", "broken");
+        Path handler = script(
+                """
+                echo $KEPTLOG_OFFSET/$KEPTLOG_DELIVERY_COUNT >> $KEPTLOG_KEY
+                case $KEPTLOG_KEY$KEPTLOG_OFFSET/$KEPTLOG_DELIVERY_COUNT in
+                    slow*/1) sleep 2.5;; flaky1/1 | broken*) exit 3;; bad*) exit 65;;
+                esac""");
+
+        CommandRun run = work(group.name(), "--parallel 3 -- " + handler);
+
+        assertThat(run.exitCode()).as(run.err()).isOne();
+        assertThat(run.err()).contains("3 messages left, but it is blocked by 2 dead letters");
+        assertThat(directory.resolve("slow")).hasContent("0/1");
+        assertThat(directory.resolve("flaky")).hasContent("1/1\n1/2\n2/1");
+        assertThat(directory.resolve("bad")).hasContent("3/1");
+        assertThat(group.get().at("/blocked_messages").findValuesAsString("reason"))
+                .containsExactlyInAnyOrder("exit code 65", "exit code 3");
+    }
+
+    @Test
+    void aCommandThatCannotStartCostsNoDelivery() throws IOException {
+        WorkGroup group = WorkGroup.create(root, topic, "'max_deliveries': 1").fill("a", "b");
+
+        CommandRun missing = work(group.name(), "-- " + directory.resolve("missing"));
+        assertThat(missing.exitCode()).isEqualTo(2);
+        assertThat(missing.err()).contains("no such program");
+        for (Path broken : List.of(program("#!/no/such/interpreter\n"), script("exec ./missing 2> /dev/null"))) {
+            CommandRun run = work(group.name(), "--parallel 2 -- " + broken);
+            assertThat(run.exitCode()).as(run.err()).isOne();
+            assertThat(run.err()).contains("given the message back");
+        }
+
+        group.get().has("/dead_letters", 0).has("/open_claims", 0);
+        group.claim("").has("/events/0/offset", 0).has("/events/0/delivery_count", 1);
+    }
+
+    @Test
+    void aCommandThatTakesTooLongIsEndedWithItsChildren() throws IOException {
+        WorkGroup group = WorkGroup.create(root, topic, "'max_deliveries': 1, 'on_dead_letter': 'skip'")
+                .fill("a");
+
+        CommandRun run = work(group.name(), "--timeout 1s -- " + script("sleep 100 & echo $! > child; wait"));
+
+        assertThat(run.exitCode()).as(run.err()).isZero();
+        assertThat(run.err()).contains("took longer than 1000 ms");
+        long child = Long.parseLong(Files.readString(directory.resolve("child")).strip());
+        // A process that has ended has no command, even if nobody has collected it.
+        assertThat(ProcessHandle.of(child).flatMap(process -> process.info().command()))
+                .isEmpty();
+    }
+
+    @Test
+    void anEndpointGetsSignedMessagesAndItsStatusDecides() throws Exception {
+        WorkGroup group =
+                WorkGroup.create(root, topic, "'backoff': '10ms', 'max_deliveries': 2, 'on_dead_letter': 'skip'");
+        root.send(
+                        "POST",
+                        topic + "/events?key=m%C3%BC",
+                        "204",
+                        "Content-Type",
+                        "text/plain",
+                        "Keptlog-Header-Webhook-Id",
+                        "own")
+                .expect(201);
+        group.fill("422", "307", "410");
+        Map<String, Headers> received = new ConcurrentHashMap<>();
+        HttpServer endpoint = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        endpoint.createContext("/", exchange -> {
+            String body = new String(exchange.getRequestBody().readAllBytes(), UTF_8);
+            Headers headers = exchange.getRequestHeaders();
+            received.put(
+                    exchange.getRequestURI() + " " + body + "/" + headers.getFirst("Keptlog-Delivery-Count"), headers);
+            exchange.getResponseHeaders().add("Location", "/elsewhere");
+            exchange.sendResponseHeaders(Integer.parseInt(body), -1);
+            exchange.close();
+        });
+        endpoint.start();
+        Path secret = Files.writeString(
+                directory.resolve("secret"), "whsec_" + Base64.getEncoder().encodeToString(SECRET) + "\r\n");
+        String post =
+                "--post-to http://127.0.0.1:" + endpoint.getAddress().getPort() + "/private --secret-file " + secret;
+        CommandRun gone;
+        try {
+            gone = work(group.name(), post);
+        } finally {
+            endpoint.stop(0);
+        }
+        CommandRun away = work(group.name(), post + " --retry-for 1s");
+
+        assertThat(gone.exitCode()).as(gone.err()).isOne();
+        assertThat(gone.err()).contains("0/1 was rejected", "0/2 failed in delivery 1: HTTP status 307", "410 Gone");
+        assertThat(away.exitCode()).as(away.err()).isEqualTo(2);
+        assertThat(away.err()).contains("can't be reached", "0 done, 0 failed");
+        assertThat(gone.err() + away.err()).doesNotContain("private");
+        assertThat(received.keySet()).allMatch(request -> request.startsWith("/private "));
+        assertThat(group.claim("max_messages=9")
+                        .at("/events")
+                        .valueStream()
+                        .filter(event -> event.path("offset").asInt() == 3))
+                .singleElement()
+                .matches(event -> event.path("delivery_count").asInt() == 1);
+        Headers first = received.get("/private 204/1");
+        Mac mac = Mac.getInstance("HmacSHA256");
+        mac.init(new SecretKeySpec(SECRET, "HmacSHA256"));
+        byte[] signed =
+                (first.getFirst("webhook-id") + "." + first.getFirst("webhook-timestamp") + ".204").getBytes(UTF_8);
+        assertThat(first.getFirst("webhook-signature"))
+                .isEqualTo("v1," + Base64.getEncoder().encodeToString(mac.doFinal(signed)));
+        assertThat(first.getFirst("webhook-id")).startsWith("msg_");
+        assertThat(first.getFirst("Content-Type")).isEqualTo("text/plain");
+        assertThat(first.getFirst("Keptlog-Key-Base64")).isEqualTo("bcO8");
+        assertThat(first.getFirst("Keptlog-Header-webhook-id")).isEqualTo("own");
+    }
+
+    @Test
+    void wrongArgumentsAndAPausedGroupAreNamed() {
+        WorkGroup group = WorkGroup.create(root, topic, "'paused': true").fill("a");
+
+        assertThat(work("g", "--parallel 2").err()).contains("Give a command after --");
+        assertThat(work("g", "--parallel 0 -- true").err()).contains("--parallel must be");
+        assertThat(work("g", "--post-to http://127.0.0.1:" + port).err()).contains("needs a secret");
+        assertThat(work("99", "-- true").err()).contains("group 99 not found");
+        assertThat(work(group.name(), "-- true").err()).contains("1 message left, but it is paused");
+        assertThat(root.get(topic + "/consumer-groups").json()).hasSize(1);
+    }
+}
