@@ -10,6 +10,7 @@ import io.keptlog.domain.Limits;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.codec.EventCodec;
+import io.keptlog.http.codec.EventCodec.Doubts;
 import io.keptlog.http.codec.EventForm;
 import io.keptlog.http.codec.EventForm.Split;
 import io.keptlog.http.codec.KeyPointer;
@@ -90,10 +91,10 @@ class SendEventsHandler {
         var send = new SendRequest(at.stream(), at.topic(), partitioning, options, size, idempotencyKey);
         MessageBody body = MessageBody.of(request);
         try (EventBatches batches = events.begin(send, check, body::reserve)) {
-            long withoutKey = 0;
+            var doubts = new Doubts(0, 0, 0, false);
             KeptlogException failure = null;
             try {
-                withoutKey = read(body, form, batches);
+                doubts = read(body, form, batches);
             } catch (KeptlogException e) {
                 failure = e;
             }
@@ -114,12 +115,7 @@ class SendEventsHandler {
                         "dead_letters_replayed",
                         "These events are dead letters from this topic, and every group of the topic gets them again. To repeat them for one group, claim them from the dead letter topic.");
             }
-            if (withoutKey > 0) {
-                Warnings.add(
-                        response,
-                        "no_key",
-                        "'key_from' found no key in " + withoutKey + " of " + stored.events() + " events.");
-            }
+            warn(response, doubts, stored.events());
             if (options.waits()) {
                 confirmations.replyStored(response, stored.receipts(), options, lines);
             } else {
@@ -128,16 +124,37 @@ class SendEventsHandler {
         }
     }
 
-    /** Returns how many events have nothing where their key should be. */
-    private long read(MessageBody body, EventForm form, EventBatches batches) throws IOException {
+    private static void warn(HttpServletResponse response, Doubts doubts, long events) {
+        if (doubts.withoutKey() > 0) {
+            Warnings.add(
+                    response,
+                    "no_key",
+                    "'key_from' found no key in " + doubts.withoutKey() + " of " + events + " events.");
+        }
+        if (doubts.oneLineWithCr()) {
+            Warnings.add(
+                    response,
+                    "one_line",
+                    "The body was stored as one event, because a CR alone does not end a line. Use LF or CRLF.");
+        } else if (doubts.notJson() > 0) {
+            Warnings.add(
+                    response,
+                    "not_json",
+                    doubts.notJson() + " of " + events
+                            + " lines are not valid JSON and were stored as text, first line "
+                            + (doubts.firstNotJson() + 1) + ". For a JSON array, send split=array.");
+        }
+    }
+
+    private Doubts read(MessageBody body, EventForm form, EventBatches batches) throws IOException {
         if (form.isStreamed()) {
             body.admitLines();
         } else {
             body.admitWhole();
         }
-        long withoutKey = codec.read(body.getInputStream(), body.getContentLengthLong(), form, batches, body::reserve);
+        Doubts doubts = codec.read(body.getInputStream(), body.getContentLengthLong(), form, batches, body::reserve);
         batches.finish();
-        return withoutKey;
+        return doubts;
     }
 
     private static @Nullable String parameter(HttpServletRequest request, String name) {

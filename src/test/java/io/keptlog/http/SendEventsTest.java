@@ -115,6 +115,20 @@ class SendEventsTest extends EventsFixture {
     }
 
     @Test
+    void linesThatAreProbablyNotMeantSoAreStoredWithAWarning() {
+        assertThat(send("", Client.NDJSON, "{}\n\n{},\n]").expect(201).header("Keptlog-Warning"))
+                .contains("not_json", "2 of 3", "line 3");
+        assertThat(send("?split=lines", "text/plain", "a\rb\r").expect(201).header("Keptlog-Warning"))
+                .contains("one_line", "CR");
+        assertThat(send("?split=lines", "text/plain", "1%\r9%\ndone")
+                        .expect(201)
+                        .headers()
+                        .allValues("Keptlog-Warning"))
+                .isEmpty();
+        assertThat(payloads()).containsExactly("{}", "{},", "]", "a\rb\r", "1%\r9%", "done");
+    }
+
+    @Test
     void eachEventGoesWhereItsKeyGoesAsAMessage() {
         topic = root.newTopic(4);
         String lines = IntStream.range(0, 2_500)

@@ -29,14 +29,23 @@ public final class EventCodec {
     }
 
     /**
+     * Signs that a body was stored otherwise than its sender meant.
+     *
+     * @param withoutKey how many events have nothing where their key should be
+     * @param notJson how many lines are stored as text although the content type promises JSON
+     * @param firstNotJson how many lines came before the first of them
+     * @param oneLineWithCr whether the body is a single line that has a CR in it
+     */
+    public record Doubts(long withoutKey, long notJson, long firstNotJson, boolean oneLineWithCr) {}
+
+    /**
      * Gives the events of a body to the sink. After an error, the sink may have got some of them.
      *
      * @param contentLength −1 when unknown
      * @param memory is told before more bytes are taken than the body or its read buffer need
-     * @return how many events have nothing where their key should be
      * @throws KeptlogException names the cause and the event; also what the sink throws
      */
-    public long read(InputStream body, long contentLength, EventForm form, EventSink sink, LongConsumer memory) {
+    public Doubts read(InputStream body, long contentLength, EventForm form, EventSink sink, LongConsumer memory) {
         var splitter = new EventSplitter(form, sink, randomIds);
         try {
             if (form.isStreamed()) {
@@ -50,7 +59,7 @@ public final class EventCodec {
         } catch (IOException e) {
             throw RequestBody.broken(e);
         }
-        return splitter.withoutKey();
+        return splitter.doubts();
     }
 
     private void split(RequestBody whole, EventForm form, EventSplitter splitter, LongConsumer memory)

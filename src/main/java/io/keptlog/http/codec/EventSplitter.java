@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.codec;
 
+import com.google.common.primitives.Bytes;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.EventAttributes;
@@ -27,6 +28,9 @@ final class EventSplitter {
 
     private long events;
     private long withoutKey;
+    private long notJson;
+    private long firstNotJson;
+    private boolean firstHasCr;
 
     /** The attributes of lines that are JSON, and of those that are not. */
     private record LineTypes(EventAttributes json, EventAttributes other) {}
@@ -39,8 +43,8 @@ final class EventSplitter {
         this.type = ContentTypes.essence(form.shared().contentType());
     }
 
-    long withoutKey() {
-        return withoutKey;
+    EventCodec.Doubts doubts() {
+        return new EventCodec.Doubts(withoutKey, notJson, firstNotJson, firstHasCr && events == 1);
     }
 
     void single(byte[] body, int length) {
@@ -64,6 +68,12 @@ final class EventSplitter {
         try {
             boolean json = (mayBeJson || form.keyFrom() != null) && isJson(line, length);
             attributes = keyed(json && mayBeJson ? lineTypes.json : lineTypes.other);
+            if (shouldBeJson && !json && notJson++ == 0) {
+                firstNotJson = index;
+            }
+            if (events == 0 && !json) {
+                firstHasCr = Bytes.asList(line).subList(0, length).contains((byte) '\r');
+            }
         } catch (KeptlogException e) {
             throw at("lines[" + index + "]", e);
         }
