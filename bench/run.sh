@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Measures target/keptlog.jar beside a plain servlet, and beside other builds and servers if they are named: bench/run.sh --help
 set -euo pipefail
-if [ "${1:-}" = --claims ]; then
-    exec python3 "$(dirname "$0")/claims.py" "${@:2}"
+if [ "${1:-}" = --claims ] || [ "${1:-}" = --events ]; then
+    exec python3 "$(dirname "$0")/${1#--}.py" "${@:2}"
 fi
 if [ "${1:-}" = --archive ]; then
     cd "$(dirname "$0")/.."
