@@ -38,11 +38,24 @@ sealed interface BlockCodec {
     /** @return the bytes written, never more than fit */
     int inflate(byte[] stored, byte[] into) throws DataFormatException;
 
-    /** The LZ4 block format, by the library's plain Java code, which checks every access. */
+    /** The LZ4 block format. */
     final class Lz4Codec implements BlockCodec {
         static final Lz4Codec INSTANCE = new Lz4Codec();
 
-        private final LZ4Factory factory = LZ4Factory.safeInstance();
+        private final LZ4Factory factory = load();
+
+        /** The library's own choice would fall back to sun.misc.Unsafe. */
+        private static LZ4Factory load() {
+            try {
+                return LZ4Factory.nativeInstance();
+            } catch (LinkageError | AssertionError e) {
+                LoggerFactory.getLogger(BlockCodec.class)
+                        .info(
+                                "lz4 runs at about half speed, because its native library cannot be loaded: {}",
+                                e.toString());
+                return LZ4Factory.safeInstance();
+            }
+        }
 
         @Override
         public boolean works() {
