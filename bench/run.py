@@ -496,7 +496,7 @@ def main():
     options = parser.parse_args()
     if options.short:
         options.seconds, options.rounds = 1, 9
-    first_warm_up, later_warm_up, more_max = (8, 2, 4) if options.short else (WARM_UP_SECONDS, 5, WARM_UP_MORE_MAX)
+    first_warm_up, later_warm_up, more_max = (8, 2, 6) if options.short else (WARM_UP_SECONDS, 5, WARM_UP_MORE_MAX)
     if options.start:
         measure_start(options.jar, options.rounds)
         return
