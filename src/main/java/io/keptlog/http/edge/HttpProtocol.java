@@ -114,7 +114,7 @@ public final class HttpProtocol extends Http11NioProtocol {
     }
 
     /** Accepts connections. */
-    private static final class FairEndpoint extends NioEndpoint {
+    static final class FairEndpoint extends NioEndpoint {
         private volatile int maxPerAddress = Integer.MAX_VALUE;
         private volatile Predicate<InetAddress> exempt = address -> false;
 
@@ -179,7 +179,7 @@ public final class HttpProtocol extends Http11NioProtocol {
             }
         }
 
-        private static boolean isFrom(byte[] client, SocketWrapperBase<NioChannel> connection) {
+        static boolean isFrom(byte[] client, SocketWrapperBase<NioChannel> connection) {
             // Null if another thread is closing the connection.
             SocketChannel channel = connection.getSocket().getIOChannel();
             InetAddress address = channel == null ? null : channel.socket().getInetAddress();

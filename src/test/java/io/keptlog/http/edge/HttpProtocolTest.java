@@ -21,8 +21,11 @@ import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
 import org.apache.catalina.connector.Connector;
 import org.apache.catalina.startup.Tomcat;
+import org.apache.tomcat.util.net.NioChannel;
+import org.apache.tomcat.util.net.NioEndpoint;
 import org.apache.tomcat.util.net.SSLHostConfig;
 import org.apache.tomcat.util.net.SSLHostConfigCertificate;
+import org.apache.tomcat.util.net.SocketBufferHandler;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -97,6 +100,14 @@ class HttpProtocolTest {
         sockets.getFirst().close();
         await().atMost(Duration.ofSeconds(20))
                 .untilAsserted(() -> assertThat(isServed(connect("127.0.0.1"))).isTrue());
+    }
+
+    @Test
+    void aConnectionThatIsBeingClosedCountsForNobody() {
+        var closing = new NioEndpoint.NioSocketWrapper(
+                new NioChannel(new SocketBufferHandler(1, 1, false)), new NioEndpoint());
+        assertThat(HttpProtocol.FairEndpoint.isFrom(PROXY.getAddress(), closing))
+                .isFalse();
     }
 
     @Test
