@@ -246,7 +246,11 @@ public final class Archiver implements Archive, AutoCloseable {
             waiters.decrementAndGet();
         }
         ArchivedLog log = Backlog.archived(confirmed(), ref, incarnation);
-        return endOffset == 0 || (log != null && log.endOffset() >= endOffset && !isInHole(ref, fromOffset, endOffset));
+        // A hole from before a purge has offsets that the partition uses again.
+        return endOffset == 0
+                || (log != null
+                        && log.endOffset() >= endOffset
+                        && (fromOffset >= log.firstOffset() || !isInHole(ref, fromOffset, endOffset)));
     }
 
     private boolean isInHole(PartitionRef ref, long fromOffset, long endOffset) {

@@ -9,6 +9,8 @@ import io.keptlog.archive.store.ArchiveUrl;
 import io.keptlog.archive.store.ObjectStore;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.StoreNode;
@@ -19,6 +21,8 @@ import java.io.InterruptedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -78,6 +82,16 @@ class ArchiverTest {
                         .as("in the hole")
                         .isFalse();
                 assertThat(archiver.status().problems()).anyMatch(problem -> problem.contains("retention deleted"));
+
+                var purged = new PartitionSpec(spec.ref(), 99, spec.options());
+                machine.node.store.prepare(List.of(purged));
+                machine.node.catalog.change(state ->
+                        new CatalogChange.TopicsPurged(0, Map.of(0, List.of(new TopicEntry.PartitionEntry(0, 1, 99)))));
+                machine.node.store.open(List.of(purged));
+                machine.append(0, 40);
+                assertThat(archiver.await(spec.ref(), 99, archived, archived + 1, Deadline.in(PATIENCE)))
+                        .as("the offsets of the hole, used again after a purge")
+                        .isTrue();
                 machine.append(0, 1);
             }
         }

@@ -41,6 +41,7 @@ import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -322,5 +323,26 @@ class CommitTest {
         assertThat(store.requests)
                 .filteredOn(request -> request.startsWith("PUT data/"))
                 .hasSize(1);
+    }
+
+    @Test
+    void messagesThatWereUploadedButNotCommittedBeforeRetentionTookThemAreAHole() throws IOException {
+        machine.commit();
+        long archived = machine.archivedEnd(0);
+        machine.append(0, 200);
+        var uploads = new AtomicInteger();
+        store.trouble = (request, done) -> {
+            if (!done && uploads.incrementAndGet() > 1) {
+                throw new IOException("the store is away");
+            }
+        };
+        assertThatThrownBy(machine::commit).hasMessage("the store is away");
+        machine.log(0).deleteSegments(archived + 30, Gap.Reason.RETENTION);
+        store.heal();
+        machine.commit();
+
+        assertThat(machine.committer.confirmed().summary().holes())
+                .map(hole -> List.of(hole.fromOffset(), hole.toOffset()))
+                .containsExactly(List.of(archived, machine.log(0).status().firstOffset()));
     }
 }

@@ -14,17 +14,21 @@ import io.keptlog.archive.format.Manifest;
 import io.keptlog.archive.restore.Restore;
 import io.keptlog.archive.restore.RestoreRequest;
 import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.file.SimulatedFiles;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Repacking, clean-up and verification, over days. */
 class HousekeepingTest {
@@ -195,5 +199,42 @@ class HousekeepingTest {
             assertThatThrownBy(this::work).isInstanceOf(RefusedException.class);
             assertThat(Machine.restored(store)).isEqualTo(moments.firstEntry().getValue());
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 2})
+    void aCommitThatWaitedThroughAnotherOwnersCleanUpIsNotSentAgain(int earlierCommits) throws IOException {
+        for (int round = 0; round < earlierCommits; round++) {
+            work();
+        }
+        String waiting = Commit.key(earlierCommits + 1);
+        machine.append(1, 1);
+        store.trouble = (request, done) -> {
+            if (request.equals("PUT " + waiting)) {
+                throw new IOException("the store is away");
+            }
+        };
+        assertThatThrownBy(machine::commit).hasMessage("the store is away");
+        store.heal();
+
+        var files = new SimulatedFiles(7);
+        if (earlierCommits > 0) {
+            var takeOver = new RestoreRequest(Machine.DATA, null, null, false, true);
+            new Restore(store, files, machine.clock, takeOver, Restore.Listener.NONE).run();
+        }
+        try (var owner = new Machine(store, files)) {
+            owner.now.set(machine.now.get());
+            owner.commit();
+            owner.pass(Duration.ofDays(1));
+            owner.node.catalog.change(state -> new CatalogChange.StreamCreated(state.nextStreamId(), 1, "x", Map.of()));
+            owner.commit();
+            owner.pass(Duration.ofDays(9));
+            owner.committer.clean(Throttle.NONE);
+            machine.now.set(owner.now.get());
+        }
+        assertThat(store.objects).doesNotContainKey(waiting);
+
+        assertThatThrownBy(machine::commit).isInstanceOf(RefusedException.class);
+        assertThat(store.objects).doesNotContainKey(waiting);
     }
 }

@@ -133,7 +133,7 @@ public final class Committer implements Closeable {
         confirm(open);
         Source.Moment moment = source.capture();
         List<String> found = new ArrayList<>();
-        List<LogFiles> logs = open.reconciler.reconcile(moment, open.lineage.head() != null, found);
+        List<LogFiles> logs = open.reconciler.reconcile(moment, open.lineage.head(), found);
         publish(open);
         List<String> incomplete = new ArrayList<>(moment.incomplete());
         open.uploader.upload(logs, moment.millis(), incomplete);
@@ -182,7 +182,11 @@ public final class Committer implements Closeable {
         }
     }
 
+    /** A commit may have waited for days, until its number is free again. */
     private void confirm(Session open) throws IOException {
+        if (open.lineage.hasUnconfirmed()) {
+            requireStillThere(open);
+        }
         if (!open.lineage.confirm()) {
             throw reopen("A commit from before the restart has arrived late.");
         }

@@ -137,7 +137,12 @@ final class Lineage implements Closeable {
 
     /** Whether this is still the same archive, and still has the head. If not, its next number may be free although another owner has long passed it. */
     boolean isStillThere() throws IOException {
-        return ArchiveMarker.read(store).equals(marker) && (head == null || commits.exists(next - 1));
+        return ArchiveMarker.read(store).equals(marker)
+                && (head == null ? commits.span().newest() <= next : commits.exists(next - 1));
+    }
+
+    boolean hasUnconfirmed() {
+        return unconfirmed != null;
     }
 
     /** Whether no other writer has added to these commits. */

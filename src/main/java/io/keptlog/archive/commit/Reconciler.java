@@ -2,6 +2,7 @@
 package io.keptlog.archive.commit;
 
 import io.keptlog.archive.format.ArchivedLog;
+import io.keptlog.archive.format.Commits;
 import io.keptlog.archive.format.Manifest;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.message.Slice.Gap;
@@ -18,6 +19,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -45,12 +47,13 @@ final class Reconciler {
     }
 
     /**
-     * @param hadCommit before the first commit, messages that are gone were never meant to be archived
+     * @param head null before the first commit, when messages that are gone were never meant to be archived
      * @param problems gets a sentence for each damaged log
      * @return the logs whose new frames can be uploaded
      * @throws RefusedException a log has less than the archive, for no known reason
      */
-    List<LogFiles> reconcile(Source.Moment moment, boolean hadCommit, List<String> problems) throws IOException {
+    List<LogFiles> reconcile(Source.Moment moment, Commits.@Nullable State head, List<String> problems)
+            throws IOException {
         draft.retain(moment.logs().stream().map(files -> files.spec().ref()).collect(Collectors.toSet()));
         holes.removeIf(hole -> hole.foundMillis() < moment.millis() - keep.toMillis());
         List<LogFiles> usable = new ArrayList<>();
@@ -83,7 +86,7 @@ final class Reconciler {
             }
             draft.markMatching(log);
             if (files.firstOffset() > log.firstOffset()) {
-                dropDeleted(log, files, hadCommit && !again, moment.millis());
+                dropDeleted(log, files, head == null || again ? null : head.manifest(), moment.millis());
             }
             usable.add(files);
         }
@@ -125,12 +128,16 @@ final class Reconciler {
         return same;
     }
 
-    private void dropDeleted(ArchivedLog log, LogFiles files, boolean expected, long nowMillis) throws IOException {
+    /** @param committed null when nothing counts as a hole. What the draft has beyond it gets into no commit, and is a part of the hole */
+    private void dropDeleted(ArchivedLog log, LogFiles files, @Nullable Manifest committed, long nowMillis)
+            throws IOException {
         long first = files.firstOffset();
         boolean onRequest =
                 RemovalFile.read(source.files(), files.paths().removal(), log.incarnation()) == Gap.Reason.DELETION;
-        if (first > log.endOffset() && expected && !onRequest) {
-            var hole = new Manifest.Hole(log.ref(), log.endOffset(), first, nowMillis);
+        ArchivedLog archived = committed == null ? null : committed.log(files.spec());
+        long from = Math.max(log.firstOffset(), archived == null ? 0 : archived.endOffset());
+        if (first > from && committed != null && !onRequest) {
+            var hole = new Manifest.Hole(log.ref(), from, first, nowMillis);
             LOG.error("The archive has a hole. {}", hole.text());
             holes.add(hole);
             holes.subList(0, Math.max(0, holes.size() - HOLES_MAX)).clear();
