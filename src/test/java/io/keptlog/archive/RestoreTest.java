@@ -18,6 +18,8 @@ import io.keptlog.archive.restore.RestoreRequest;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.StoredCompression;
+import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.StoreNode;
 import io.keptlog.storage.TestBatches;
@@ -305,5 +307,71 @@ class RestoreTest {
                 .hasMessageNotContaining("checksum");
         assertThat(store.requests).noneMatch(request -> request.contains("outside"));
         assertThat(target.list(SimulatedFiles.ROOT)).containsExactly(Machine.DATA);
+    }
+
+    @Test
+    void compressedFramesComeBackWithTheirSizeBeforeCompression() throws IOException {
+        for (int batch = 0; batch < 12; batch++) {
+            machine.log(0)
+                    .append(
+                            TestBatches.batch(TestBatches.textRecords(machine.random, 30, 200))
+                                    .storedWith(batch % 2 == 0 ? StoredCompression.ZSTD : StoredCompression.LZ4),
+                            Deadline.inMillis(10_000));
+        }
+        Machine.Contents contents = machine.commit();
+        Machine.restore(store, target, ALL);
+
+        assertThat(Machine.opened(target, false)).isEqualTo(contents);
+        try (var restored = new Machine(store, target)) {
+            assertThat(restored.log(0).status().savedBytes())
+                    .isPositive()
+                    .isEqualTo(machine.log(0).status().savedBytes());
+        }
+    }
+
+    @Test
+    void anEarlierMomentGetsAnEpochAndIdsAboveAllThatWereArchivedLater() throws IOException {
+        Instant early = machine.now.get();
+        long epoch = 0;
+        int streamId = 0;
+        for (int heirs = 0; heirs < 3; heirs++) {
+            machine.pass(Duration.ofMinutes(1));
+            try (var heir = takeOverAt(early)) {
+                assertThat(heir.node.data.epoch()).isGreaterThan(epoch + 999_000);
+                assertThat(heir.node.catalog.state().nextStreamId()).isGreaterThan(streamId);
+                epoch = heir.node.data.epoch();
+                streamId = heir.node
+                        .catalog
+                        .change(state -> new CatalogChange.StreamCreated(state.nextStreamId(), 1, "x", Map.of()))
+                        .streamId();
+                heir.commit();
+            }
+        }
+    }
+
+    @Test
+    void aLostObjectIsNotReplacedWithWhatAnHeirWroteInTheSamePlace() throws IOException {
+        Instant last = machine.now.get();
+        String lost = new Commits(store).state(3).manifest().mixed().get(1).key();
+        machine.pass(Duration.ofMinutes(1));
+        try (var heir = takeOverAt(last.minusSeconds(10))) {
+            heir.append(0, 3);
+            heir.commit();
+        }
+        store.objects.remove(lost);
+
+        assertThat(Machine.restored(store, new RestoreRequest(Machine.DATA, last, null, true, false))
+                        .messages()
+                        .get(FIRST))
+                .isSubsetOf(commits.getLast().messages().get(FIRST));
+    }
+
+    private Machine takeOverAt(Instant time) throws IOException {
+        var files = new SimulatedFiles(4);
+        var request = new RestoreRequest(Machine.DATA, time, null, false, true);
+        new Restore(store, files, machine.clock, request, Restore.Listener.NONE).run();
+        var heir = new Machine(store, files);
+        heir.now.set(machine.now.get());
+        return heir;
     }
 }

@@ -41,9 +41,6 @@ import java.util.concurrent.ThreadFactory;
  * producers and proves that a server can use it. It leaves no clean mark, because the server that the state comes from did not stop there.
  */
 final class FirstStart {
-    /** More starts than the lost server can have had since its last commit. */
-    private static final long EPOCHS_SKIPPED = 1_000_000;
-
     private static final Duration SYNC_WAIT = Duration.ofMinutes(5);
 
     private final FileLayer files;
@@ -62,14 +59,13 @@ final class FirstStart {
     }
 
     /** @param broken the partitions to chain anew around what is missing */
-    Result run(RestoreDirectory directory, Manifest manifest, CatalogState catalog, List<PartitionRef> broken)
+    Result run(
+            RestoreDirectory directory, Manifest manifest, CatalogState catalog, long epoch, List<PartitionRef> broken)
             throws IOException {
         var environment = new JournalEnvironment(threads, clock, StoreObserver.NONE);
         try (DataDirectory data = DataDirectory.open(files, directory.data(), clock);
                 FileRecoveryReports reports = FileRecoveryReports.open(data, environment)) {
-            data.raiseEpochAbove(Math.max(
-                            clock.instant().getEpochSecond(), manifest.summary().epoch() + EPOCHS_SKIPPED)
-                    - 1);
+            data.raiseEpochAbove(epoch - 1);
             JournalImages.write(data, catalog, manifest.offsets().decompress());
             directory.moveLogsToData();
             for (PartitionRef ref : broken) {

@@ -98,8 +98,10 @@ final class LogAssembly {
     void finish(long nowMicros) throws IOException {
         EpochHistory epochs = EpochHistory.EMPTY;
         boolean producers = false;
+        long savedInLast = 0;
         for (SegmentAssembly segment : segments.values()) {
             SegmentAssembly.Verified found = segment.verified();
+            savedInLast = found == null ? 0 : found.savedBytes();
             if (found != null) {
                 producers |= found.producers();
                 for (EpochHistory.Entry entry : found.epochs().entries()) {
@@ -119,7 +121,16 @@ final class LogAssembly {
         CheckpointFile.create(
                 files,
                 paths.checkpoint(),
-                new Checkpoint(1, log.incarnation(), log.firstOffset(), base, base, position, log.end(), producers));
+                new Checkpoint(
+                        1,
+                        log.incarnation(),
+                        log.firstOffset(),
+                        base,
+                        base,
+                        position,
+                        log.end(),
+                        producers,
+                        savedInLast));
         if (!epochs.entries().isEmpty()) {
             EpochFile.write(files, paths.epochs(), log.incarnation(), epochs);
         }

@@ -130,22 +130,25 @@ public final class Restore {
         List<String> missing = new ArrayList<>();
         Commits.State state = choose(span, missing);
         // A request that cannot work must fail before anybody is fenced.
-        var unused = RestoredCatalog.of(state.manifest().catalogState(), request.only());
+        var unused = RestoredCatalog.of(state.manifest().catalogState(), request.only(), 0);
         requireSpace(directory, state.manifest());
         directory.clear();
-        boolean safeFence = true;
-        if (request.takeOver()) {
-            var takeOver = new TakeOver(store, marker, clock);
+        TakeOver takeOver = request.takeOver() ? new TakeOver(store, marker, clock) : null;
+        if (takeOver != null) {
             long last = takeOver.fence(span.newest());
             if (last != span.newest()) {
                 missing.clear();
-                state = choose(new Commits.Span(span.oldest(), last), missing);
+                span = new Commits.Span(span.oldest(), last);
+                state = choose(span, missing);
             }
-            takeOver.begin(state.manifest(), files, directory.work());
-            safeFence = takeOver.isSafe();
         }
+        Jump jump = Jump.from(state, commits, span, clock.instant());
+        if (takeOver != null) {
+            takeOver.begin(jump.recordedIn(state.manifest()), files, directory.work());
+        }
+        boolean safeFence = takeOver == null || takeOver.isSafe();
         var plan = new RestoreDirectory.Plan(
-                marker.id(), request.choice(), state.header().number(), state.hash(), safeFence, missing);
+                marker.id(), request.choice(), state.header().number(), state.hash(), safeFence, jump, missing);
         directory.begin(plan);
         return new Chosen(plan, state);
     }
@@ -200,7 +203,7 @@ public final class Restore {
     }
 
     private void requireSpace(RestoreDirectory directory, Manifest manifest) throws IOException {
-        long needed = wanted(manifest, RestoredCatalog.of(manifest.catalogState(), request.only())).stream()
+        long needed = wanted(manifest, RestoredCatalog.of(manifest.catalogState(), request.only(), 0)).stream()
                 .mapToLong(ArchivedLog::sizeBytes)
                 .sum();
         long free = files.usableBytes(directory.root());
@@ -215,7 +218,8 @@ public final class Restore {
             throws IOException {
         Manifest manifest = chosen.state.manifest();
         listener.chose(chosen.plan.commit(), moment(chosen.state));
-        CatalogState catalog = RestoredCatalog.of(manifest.catalogState(), request.only());
+        CatalogState catalog = RestoredCatalog.of(
+                manifest.catalogState(), request.only(), chosen.plan.jump().ids());
         List<ArchivedLog> logs = wanted(manifest, catalog);
         var download = new Download(
                 store,
@@ -229,7 +233,10 @@ public final class Restore {
             Commits.Span span = commits.span();
             Commits.State newest = commits.intactUpTo(span, span.newest());
             if (newest != null && newest.header().number() > chosen.plan.commit()) {
-                download.fetch(newest.manifest());
+                // An heir of an earlier moment has written other frames in the same places.
+                if (newest.header().lineage().equals(chosen.state.header().lineage())) {
+                    download.fetch(newest.manifest());
+                }
                 boolean outdated = newest.manifest().objects().noneMatch(object -> download.hasFailed(object.key()));
                 if (!download.broken().isEmpty()
                         && outdated
@@ -251,7 +258,8 @@ public final class Restore {
                     .strip());
         }
         download.finish(ChronoUnit.MICROS.between(Instant.EPOCH, clock.instant()));
-        FirstStart.Result started = new FirstStart(files, clock, threads).run(directory, manifest, catalog, broken);
+        FirstStart.Result started = new FirstStart(files, clock, threads)
+                .run(directory, manifest, catalog, chosen.plan.jump().epoch(), broken);
 
         List<String> missing =
                 new ArrayList<>(List.of("Everything that was written after " + moment(chosen.state) + "."));

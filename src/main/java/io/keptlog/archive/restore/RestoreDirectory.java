@@ -29,7 +29,14 @@ final class RestoreDirectory implements Closeable {
     private static final int NOTE_MAX_BYTES = 64 << 20;
 
     /** What an unfinished restore was about. */
-    record Plan(String archive, String choice, long commit, String hash, boolean safeFence, List<String> missing) {}
+    record Plan(
+            String archive,
+            String choice,
+            long commit,
+            String hash,
+            boolean safeFence,
+            Jump jump,
+            List<String> missing) {}
 
     private final FileLayer files;
     private final Path root;

@@ -12,12 +12,10 @@ import org.jspecify.annotations.Nullable;
 
 /** The catalog of a restored server. */
 final class RestoredCatalog {
-    /** The lost server may have given out ids after its last commit, and clients may still use them. */
-    private static final int IDS_SKIPPED = 1_000;
-
     private RestoredCatalog() {}
 
-    static CatalogState of(CatalogState archived, RestoreRequest.@Nullable Topic only) throws IOException {
+    static CatalogState of(CatalogState archived, RestoreRequest.@Nullable Topic only, int idsSkipped)
+            throws IOException {
         StreamEntry onlyStream = only == null ? null : archived.findStream(only.stream());
         TopicEntry onlyTopic = only == null || onlyStream == null ? null : onlyStream.findTopic(only.topic());
         if (only != null && onlyTopic == null) {
@@ -37,7 +35,7 @@ final class RestoredCatalog {
                                 topic.name(),
                                 topic.options(),
                                 topic.partitions(),
-                                topic.nextGroupId() + IDS_SKIPPED,
+                                topic.nextGroupId() + idsSkipped,
                                 topic.groups()));
             }
             streams.put(
@@ -47,13 +45,13 @@ final class RestoredCatalog {
                             stream.createdAtMicros(),
                             stream.name(),
                             stream.options(),
-                            stream.nextTopicId() + IDS_SKIPPED,
+                            stream.nextTopicId() + idsSkipped,
                             topics));
         }
         return new CatalogState(
-                archived.nextStreamId() + IDS_SKIPPED,
+                archived.nextStreamId() + idsSkipped,
                 streams,
-                archived.nextUserId() + IDS_SKIPPED,
+                archived.nextUserId() + idsSkipped,
                 archived.users(),
                 archived.removals(),
                 archived.revokedSessions());

@@ -9,6 +9,7 @@ import io.keptlog.archive.format.ArchivedLog.Extent;
 import io.keptlog.archive.format.Piece;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.StoreFile;
+import io.keptlog.storage.frame.BlockTable;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.FrameHeader;
 import io.keptlog.storage.log.format.EpochHistory;
@@ -43,8 +44,9 @@ final class SegmentAssembly {
     /**
      * @param before the point that its first frame follows
      * @param producers whether a frame has a producer or an idempotency key
+     * @param savedBytes by compression
      */
-    record Verified(FrameChain before, FrameChain end, EpochHistory epochs, boolean producers) {}
+    record Verified(FrameChain before, FrameChain end, EpochHistory epochs, boolean producers, long savedBytes) {}
 
     SegmentAssembly(
             FileLayer files, PartitionPaths paths, ArchivedLog log, ArchivedLog.Segment segment, boolean sealed) {
@@ -126,11 +128,11 @@ final class SegmentAssembly {
                 file.syncData();
             }
             if (sealed) {
-                var summary =
-                        new SegmentSummary(segment.baseOffset(), end.position(), tally.firstTimeMicros, end.end());
+                var summary = new SegmentSummary(
+                        segment.baseOffset(), end.position(), tally.firstTimeMicros, end.end(), tally.savedBytes);
                 IndexFile.write(files, paths.index(segment.baseOffset()), log.incarnation(), summary, tally.index);
             }
-            verified = new Verified(before, end.end(), tally.epochs, tally.producers);
+            verified = new Verified(before, end.end(), tally.epochs, tally.producers, tally.savedBytes);
         }
         return end.position();
     }
@@ -146,6 +148,7 @@ final class SegmentAssembly {
         private EpochHistory epochs = EpochHistory.EMPTY;
         private long firstTimeMicros;
         private boolean producers;
+        private long savedBytes;
 
         Tally(long baseOffset) {
             index = new OffsetIndex(baseOffset);
@@ -157,6 +160,7 @@ final class SegmentAssembly {
             epochs = epochs.with(header.epoch(), header.baseOffset());
             firstTimeMicros = firstTimeMicros == 0 ? header.appendTimeMicros() : firstTimeMicros;
             producers |= header.isRepeatable();
+            savedBytes += BlockTable.savedBytes(header, bytes);
         }
     }
 }
