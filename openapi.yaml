@@ -3524,6 +3524,15 @@ paths:
         required: true
         schema:
           type: string
+      - description: archived also waits until the messages are in the archive.
+        in: header
+        name: Keptlog-Durability
+        required: false
+        schema:
+          type: string
+          enum:
+          - persisted
+          - archived
       responses:
         "200":
           description: OK
@@ -3718,6 +3727,7 @@ paths:
       - description: archived also waits until the messages are in the archive.
         in: header
         name: Keptlog-Durability
+        required: false
         schema:
           type: string
           enum:

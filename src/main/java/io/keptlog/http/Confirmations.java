@@ -56,10 +56,11 @@ final class Confirmations {
     /**
      * Flushes, and waits for the archive if the request asks for that.
      *
+     * @param level the header {@code Keptlog-Durability}
      * @param check runs after the waits; throws when the caller may no longer be told
      */
-    ProduceService.Flushed flush(HttpServletRequest request, Supplier<ProduceService.Flushed> flush, Runnable check) {
-        boolean archived = WriteHeaders.wantsArchived(request);
+    ProduceService.Flushed flush(@Nullable String level, Supplier<ProduceService.Flushed> flush, Runnable check) {
+        boolean archived = WriteHeaders.wantsArchived(level);
         if (archived) {
             archive.require();
         }

@@ -20,7 +20,6 @@ import io.keptlog.service.ProduceService;
 import io.keptlog.service.RecoveryService;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.Parameter;
-import io.swagger.v3.oas.annotations.enums.ParameterIn;
 import io.swagger.v3.oas.annotations.media.Schema;
 import io.swagger.v3.oas.annotations.tags.Tag;
 import jakarta.servlet.http.HttpServletRequest;
@@ -30,6 +29,7 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.PathVariable;
 import org.springframework.web.bind.annotation.PostMapping;
+import org.springframework.web.bind.annotation.RequestHeader;
 import org.springframework.web.bind.annotation.RequestParam;
 import org.springframework.web.bind.annotation.RestController;
 
@@ -74,20 +74,23 @@ class DurabilityController {
             summary = "Wait until everything appended so far is on stable storage",
             description =
                     "A barrier for one partition. Needs send_messages. Works for replicated and persisted topics.")
-    @Parameter(
-            name = WriteHeaders.DURABILITY_WANTED,
-            in = ParameterIn.HEADER,
-            description = "archived also waits until the messages are in the archive.",
-            schema =
-                    @Schema(
-                            type = "string",
-                            allowableValues = {"persisted", "archived"}))
     @PostMapping(TOPIC_PATH + "/partitions/{partition_id}/flush")
-    BarrierReply flushPartition(HttpServletRequest http, @PathVariable("partition_id") String partition) {
+    BarrierReply flushPartition(
+            HttpServletRequest http,
+            @PathVariable("partition_id") String partition,
+            @Parameter(
+                            description = "archived also waits until the messages are in the archive.",
+                            schema =
+                                    @Schema(
+                                            type = "string",
+                                            allowableValues = {"persisted", "archived"}))
+                    @RequestHeader(name = WriteHeaders.DURABILITY_WANTED, required = false)
+                    @Nullable
+                    String level) {
         Topic at = resources.topic(http, AccessControl::sendMessages);
         Runnable check = resources.afterWaits(http, at, AccessControl::sendMessages);
         var reached = confirmations.flush(
-                http, () -> produce.flush(at.stream(), at.topic(), WireValues.u32(partition, "partition_id")), check);
+                level, () -> produce.flush(at.stream(), at.topic(), WireValues.u32(partition, "partition_id")), check);
         Long archivedEnd = archive.archivedEnd(
                 reached.partition().ref(), reached.partition().incarnation());
         return BarrierReply.of(reached, archivedEnd);

@@ -10,15 +10,18 @@ import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.service.ProduceService;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.Parameter;
+import io.swagger.v3.oas.annotations.media.Schema;
 import io.swagger.v3.oas.annotations.tags.Tag;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
+import org.jspecify.annotations.Nullable;
 import org.springframework.web.HttpMediaTypeNotAcceptableException;
 import org.springframework.web.HttpMediaTypeNotSupportedException;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.PathVariable;
 import org.springframework.web.bind.annotation.PostMapping;
+import org.springframework.web.bind.annotation.RequestHeader;
 import org.springframework.web.bind.annotation.RequestMapping;
 import org.springframework.web.bind.annotation.RestController;
 
@@ -130,13 +133,22 @@ class MessageController implements MessageRequests {
     void flushMessages(
             HttpServletRequest http,
             @PathVariable("partition_id") String partition,
-            @Parameter(example = "true") @PathVariable("fsync") String fsync) {
+            @Parameter(example = "true") @PathVariable("fsync") String fsync,
+            @Parameter(
+                            description = "archived also waits until the messages are in the archive.",
+                            schema =
+                                    @Schema(
+                                            type = "string",
+                                            allowableValues = {"persisted", "archived"}))
+                    @RequestHeader(name = WriteHeaders.DURABILITY_WANTED, required = false)
+                    @Nullable
+                    String level) {
         Topic at = resources.topic(http, AccessControl::sendMessages);
         Runnable check = resources.afterWaits(http, at, AccessControl::sendMessages);
         long partitionId = WireValues.u32(partition, "partition_id");
         switch (fsync) {
             case "true", "fsync=true" -> confirmations.flush(
-                    http, () -> messages.flush(at.stream(), at.topic(), partitionId), check);
+                    level, () -> messages.flush(at.stream(), at.topic(), partitionId), check);
             case "false", "fsync=false" -> messages.requirePartition(at.stream(), at.topic(), partitionId);
             default -> throw new KeptlogException(ErrorCode.INVALID_COMMAND, "'fsync' must be true or false.", "fsync");
         }

@@ -26,7 +26,7 @@ final class WriteHeaders {
 
     static WriteOptions read(HttpServletRequest request) {
         boolean waits = request.getQueryString() == null || waits(request.getParameter("ack"));
-        boolean archived = wantsArchived(request);
+        boolean archived = wantsArchived(request.getHeader(DURABILITY_WANTED));
         Durability wanted = archived ? Durability.PERSISTED : durability(request.getHeader(DURABILITY_WANTED));
         if (!waits && wanted != null) {
             throw new KeptlogException(
@@ -39,8 +39,7 @@ final class WriteHeaders {
     }
 
     /** @throws KeptlogException BAD_REQUEST: the header names no level */
-    static boolean wantsArchived(HttpServletRequest request) {
-        String text = request.getHeader(DURABILITY_WANTED);
+    static boolean wantsArchived(@Nullable String text) {
         if (ARCHIVED.equalsIgnoreCase(text)) {
             return true;
         }

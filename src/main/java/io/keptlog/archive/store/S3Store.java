@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.archive.store;
 
+import com.google.common.base.Throwables;
 import com.google.common.io.ByteStreams;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -11,6 +12,7 @@ import java.time.Duration;
 import java.util.Base64;
 import java.util.Objects;
 import java.util.function.Predicate;
+import javax.xml.stream.XMLStreamException;
 import org.apache.commons.codec.digest.DigestUtils;
 import org.jspecify.annotations.Nullable;
 import software.amazon.awssdk.awscore.retry.AwsRetryStrategy;
@@ -70,7 +72,7 @@ final class S3Store implements ObjectStore {
                         .retryStrategy(AwsRetryStrategy.standardRetryStrategy().toBuilder()
                                 .maxAttempts(TRIES)
                                 .circuitBreakerEnabled(false)
-                                .retryOnException(S3Store::isCutRefusal)
+                                .retryOnException(S3Store::isCutAnswer)
                                 .build()));
         if (url.region() != null) {
             builder.region(Region.of(url.region()));
@@ -100,10 +102,11 @@ final class S3Store implements ObjectStore {
         }
     }
 
-    /** Without its body, a 404 does not say whether the key or the whole bucket is missing. */
-    private static boolean isCutRefusal(Throwable e) {
+    /** An answer that ends early: a listing, or a 404, which then does not say whether the key or the whole bucket is missing. */
+    private static boolean isCutAnswer(Throwable e) {
         return e instanceof S3Exception answer
-                && (answer.awsErrorDetails() == null || answer.awsErrorDetails().errorCode() == null);
+                ? answer.awsErrorDetails() == null || answer.awsErrorDetails().errorCode() == null
+                : Throwables.getCausalChain(e).stream().anyMatch(XMLStreamException.class::isInstance);
     }
 
     private static byte[] read(@Nullable Long length, InputStream body) throws IOException {

@@ -23,6 +23,7 @@ import org.springframework.http.HttpInputMessage;
 import org.springframework.http.converter.HttpMessageConverter;
 import org.springframework.web.bind.annotation.ControllerAdvice;
 import org.springframework.web.bind.annotation.RequestBody;
+import org.springframework.web.bind.annotation.RequestHeader;
 import org.springframework.web.bind.annotation.RequestParam;
 import org.springframework.web.bind.annotation.ValueConstants;
 import org.springframework.web.context.request.RequestContextHolder;
@@ -37,7 +38,7 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.MissingNode;
 
 /**
- * Applies {@link Extras} to the routes that Spring dispatches. What a route reads follows from its method: its {@code @RequestParam}s and the
+ * Applies {@link Extras} to the routes that Spring dispatches. What a route reads follows from its method: its {@code @RequestParam}s, its {@code @RequestHeader}s and the
  * record of its body. A route is checked before it runs, unless it is marked with {@link ChecksExtras}.
  */
 @ControllerAdvice
@@ -55,6 +56,7 @@ public class RouteExtras extends RequestBodyAdviceAdapter implements HandlerInte
         /** With their defaults. */
         private final Map<String, @Nullable String> parameters = new HashMap<>();
 
+        private final List<String> headers = new ArrayList<>();
         private boolean checksItself;
         private @Nullable BodyMembers body;
     }
@@ -72,6 +74,10 @@ public class RouteExtras extends RequestBodyAdviceAdapter implements HandlerInte
         boolean hasBody = false;
         for (MethodParameter parameter : method.getMethodParameters()) {
             hasBody |= parameter.hasParameterAnnotation(RequestBody.class);
+            RequestHeader header = parameter.getParameterAnnotation(RequestHeader.class);
+            if (header != null) {
+                route.headers.add(header.name().isEmpty() ? header.value() : header.name());
+            }
             RequestParam query = parameter.getParameterAnnotation(RequestParam.class);
             if (query != null) {
                 route.parameters.put(
@@ -179,7 +185,7 @@ public class RouteExtras extends RequestBodyAdviceAdapter implements HandlerInte
                 }
             });
         }
-        extras.check(request, new Extras.Known(read, List.of()));
+        extras.check(request, new Extras.Known(read, route.headers));
         if (route.body != null) {
             route.body.check(extras);
         }
