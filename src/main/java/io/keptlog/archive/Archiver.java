@@ -5,6 +5,7 @@ import com.google.common.base.Suppliers;
 import io.keptlog.archive.commit.Committer;
 import io.keptlog.archive.commit.RefusedException;
 import io.keptlog.archive.commit.Source;
+import io.keptlog.archive.commit.Throttle;
 import io.keptlog.archive.format.ArchiveMarker;
 import io.keptlog.archive.format.ArchivedLog;
 import io.keptlog.archive.format.Manifest;
@@ -53,6 +54,9 @@ public final class Archiver implements Archive, AutoCloseable {
     private static final Duration LAST_COMMIT_WAIT = Duration.ofSeconds(2);
     private static final Duration WARN_EVERY = Duration.ofMinutes(1);
     private static final Duration COUNT_EVERY = Duration.ofMillis(500);
+    /** A call to a file system that has gone away can neither be ended nor time out, so it is only reported. */
+    private static final Duration STALLED_AFTER = Duration.ofMinutes(10);
+
     private static final int HOLES_SHOWN_MAX = 10;
 
     /** Below this share of free space, retention no longer waits for the archive. */
@@ -85,6 +89,8 @@ public final class Archiver implements Archive, AutoCloseable {
     private volatile @Nullable String failure;
     private volatile boolean refused;
     private volatile boolean sameDevice;
+    /** When the thread began its current step, or its latest upload; null while it pauses. */
+    private volatile @Nullable Instant busySince;
 
     /** Only the thread uses these. */
     private @Nullable ObjectStore store;
@@ -137,6 +143,7 @@ public final class Archiver implements Archive, AutoCloseable {
     }
 
     private void attempt(Step step) {
+        busySince = clock.instant();
         try {
             step.run();
         } catch (RefusedException e) {
@@ -150,6 +157,7 @@ public final class Archiver implements Archive, AutoCloseable {
             // Also after a lack of memory: an archive must not stop silently.
             failed("Archiving failed unexpectedly: " + e, e);
         }
+        busySince = null;
         wakeWaiters();
     }
 
@@ -165,8 +173,7 @@ public final class Archiver implements Archive, AutoCloseable {
         ObjectStore place = store == null ? settings.url().open() : store;
         store = place;
         Committer open = committer == null
-                ? new Committer(
-                        place, source, settings.forCommits(), new Pace(settings.uploadBytesPerSecond(), closed), clock)
+                ? new Committer(place, source, settings.forCommits(), uploadThrottle(), clock)
                 : committer;
         committer = open;
         if (housekeeper == null) {
@@ -191,6 +198,23 @@ public final class Archiver implements Archive, AutoCloseable {
         while (more && !commitDue.getAsBoolean()) {
             more = open.repack();
         }
+    }
+
+    private Throttle uploadThrottle() {
+        var pace = new Pace(settings.uploadBytesPerSecond(), closed);
+        return bytes -> {
+            busySince = null;
+            pace.before(bytes);
+            busySince = clock.instant();
+        };
+    }
+
+    /** Why commits do not get on, or null. */
+    private @Nullable String whyStuck() {
+        Instant since = busySince;
+        return since != null && since.plus(STALLED_AFTER).isBefore(clock.instant())
+                ? "Archiving has made no progress since " + since + ": the archive or the disk does not answer."
+                : failure;
     }
 
     private boolean isOnSameDevice(ObjectStore place) {
@@ -292,7 +316,7 @@ public final class Archiver implements Archive, AutoCloseable {
         Housekeeper chores = housekeeper;
         Committer.Confirmed now = confirmed();
         Totals counted = totals.get();
-        String failed = failure;
+        String failed = whyStuck();
         List<String> problems = new ArrayList<>(Stream.ofNullable(failed).toList());
         int damaged = open == null ? 0 : open.damagedObjects();
         if (damaged > 0) {

@@ -4,6 +4,8 @@ package io.keptlog.archive;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.reflect.Reflection;
+import io.keptlog.archive.commit.Source;
 import io.keptlog.archive.format.ArchiveMarker;
 import io.keptlog.archive.store.ArchiveUrl;
 import io.keptlog.archive.store.ObjectStore;
@@ -107,5 +109,39 @@ class ArchiverTest {
         assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThanOrEqualTo(Duration.ofMillis(50));
         stopped.countDown();
         assertThatThrownBy(() -> pace.before(1)).isInstanceOf(InterruptedIOException.class);
+    }
+
+    @Test
+    void aCommitThatHangsCountsAsFailingUntilItGoesOn(@TempDir Path directory) throws Exception {
+        var url = new ArchiveUrl.Directory(directory);
+        var hangs = new CountDownLatch(1);
+        var goesOn = new CountDownLatch(1);
+        try (ObjectStore store = url.open();
+                var machine = new Machine(store)) {
+            assertThat(ArchiveMarker.init(store)).isTrue();
+            Source real = machine.source();
+            Source hanging = Reflection.newProxy(Source.class, (proxy, method, arguments) -> {
+                if (method.getName().equals("capture")) {
+                    hangs.countDown();
+                    assertThat(Deadline.in(PATIENCE).await(goesOn)).isTrue();
+                }
+                return method.invoke(real, arguments);
+            });
+            var settings = new ArchiveSettings(url, Duration.ofHours(1), Machine.KEEP, 0, 0, Machine.KEEP, false);
+            try (var archiver = new Archiver(settings, hanging, machine.node.store, 1 << 30, machine.clock)) {
+                archiver.start();
+                assertThat(Deadline.in(PATIENCE).await(hangs)).isTrue();
+                assertThat(archiver.status().isStuck()).isFalse();
+
+                machine.pass(Duration.ofMinutes(11));
+                assertThat(archiver.status().isStuck()).isTrue();
+                assertThat(archiver.status().problems()).anyMatch(problem -> problem.contains("no progress"));
+
+                goesOn.countDown();
+                Await.until("it commits", PATIENCE, () -> archiver.status().lastCommit() != null);
+                machine.pass(Duration.ofMinutes(11));
+                Await.until("it is idle", PATIENCE, () -> !archiver.status().isStuck());
+            }
+        }
     }
 }
