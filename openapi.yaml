@@ -4767,8 +4767,8 @@ components:
           - ack_quorum
         stored_offset:
           type:
-          - integer
           - "null"
+          - integer
           format: int64
           description: The group's last offset with no unfinished message before it.
       required:
@@ -4843,8 +4843,8 @@ components:
       properties:
         archived_end_offset:
           type:
-          - integer
           - "null"
+          - integer
           format: uint64
           description: Only on a server with an archive. Everything in the partition
             before it is there too.
@@ -4880,8 +4880,8 @@ components:
           minimum: 0
         entry_id:
           type:
-          - integer
           - "null"
+          - integer
           format: int64
           description: Only in a cluster.
         epoch:
@@ -4893,8 +4893,8 @@ components:
           minimum: 0
         ledger_id:
           type:
-          - integer
           - "null"
+          - integer
           format: int64
           description: Only in a cluster.
         partition_id:
@@ -4929,15 +4929,15 @@ components:
             $ref: "#/components/schemas/Confirmation"
         stored_lines:
           type:
-          - integer
           - "null"
+          - integer
           format: int64
           description: "Only for ndjson: the number of lines stored."
           example: 100000
     ConsumerId:
       type:
-      - integer
       - string
+      - integer
       description: "A number up to 4294967295, or a name."
       example: billing
     ConsumerLag:
@@ -6077,9 +6077,9 @@ components:
       properties:
         id:
           type:
-          - integer
           - string
           - "null"
+          - integer
           description: "Up to 2^128 − 1: a number, a decimal string, 32 hex digits\
             \ or a UUID. If it is absent or 0, the server assigns one."
           example: 7
@@ -6090,8 +6090,8 @@ components:
           example: aGVsbG8=
         user_headers:
           type:
-          - array
           - "null"
+          - array
           items:
             $ref: "#/components/schemas/UserHeader"
     MessageHeader:

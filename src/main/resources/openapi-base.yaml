@@ -662,7 +662,7 @@ components:
         time: {type: string, format: date-time, description: Time of the append.}
         key: {$ref: "#/components/schemas/EventValue"}
         content_type: {type: string, example: application/json}
-        headers: {type: object, additionalProperties: {$ref: "#/components/schemas/EventValue"}}
+        headers: {type: object}
         other_headers:
           type: array
           description: Headers whose name is repeated or is not UTF-8.

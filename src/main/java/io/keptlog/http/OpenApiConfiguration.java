@@ -151,6 +151,10 @@ class OpenApiConfiguration {
         Objects.requireNonNull(schemas.get("Permissions"))
                 .description("On the whole server, and on single streams by id. An absent permission is not granted.")
                 .addRequiredItem("global");
+        // springdoc cannot copy a base document in which additionalProperties is a schema.
+        Schema<?> event = Objects.requireNonNull(schemas.get("Event"));
+        Objects.requireNonNull(event.getProperties().get("headers"))
+                .setAdditionalProperties(new Schema<>().$ref("EventValue"));
         api.getComponents().setSchemas(schemas);
         api.getPaths().forEach((path, item) -> item.readOperationsMap().forEach((method, operation) -> {
             completeParameters(path, operation);
