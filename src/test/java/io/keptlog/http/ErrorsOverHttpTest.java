@@ -58,6 +58,7 @@ class ErrorsOverHttpTest {
             ErrorCode.NOT_PRIMARY, "needs other nodes",
             ErrorCode.QUORUM_UNAVAILABLE, "needs other nodes",
             ErrorCode.PRECONDITION_FAILED, "Pulsar's path, which is the cluster's",
+            ErrorCode.ARCHIVE_TIMEOUT, "needs an archive that hangs, as in ArchiveIT",
             ErrorCode.URI_TOO_LONG, "Tomcat answers 400",
             ErrorCode.HEADERS_TOO_LARGE, "Tomcat answers 400");
 
