@@ -2971,6 +2971,11 @@ paths:
         name: wait
         schema:
           type: string
+      - description: Whether messages in JSON get the member event. Default false.
+        in: query
+        name: with_event
+        schema:
+          type: boolean
       - description: "The context of an earlier reply as JSON. The poll is refused\
           \ with history_unavailable if the partition has been purged, or deleted\
           \ and created again, since."
@@ -6412,6 +6417,9 @@ components:
     PolledMessage:
       type: object
       properties:
+        event:
+          type: object
+          description: Only on request. The message as an Event without its payload.
         header:
           $ref: "#/components/schemas/MessageHeader"
         key:

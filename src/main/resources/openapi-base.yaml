@@ -382,6 +382,7 @@ paths:
             How long the poll may wait if there are no messages: microseconds, or a time such as 500ms or 5s, at most 60s. Default 0. Live
             streams always wait.
           schema: {type: string}
+        - {name: with_event, in: query, description: Whether messages in JSON get the member event. Default false., schema: {type: boolean}}
         - name: context
           in: query
           description: >-
@@ -727,6 +728,7 @@ components:
           description: As they were sent. An event shows those of its headers that fit. [] when there are none.
           items: {$ref: "#/components/schemas/UserHeader"}
         key: {type: string, format: byte, example: YzQ=, description: "Base64. Absent if the message has no key."}
+        event: {type: object, description: Only on request. The message as an Event without its payload.}
     MessageHeader:
       type: object
       properties:
