@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicReference;
@@ -73,8 +74,13 @@ class ClientAdminTest extends ClientFixture {
         } finally {
             call("DELETE", "/personal-access-tokens/" + stream.substring(0, 20), "");
         }
-        assertThatThrownBy(() -> KeptlogClient.builder().urls("http://me:secret@host"))
-                .hasMessageNotContaining("secret");
+        for (String url : List.of(
+                "http://me:secret@host",
+                "http://me:secret,1@host",
+                "http://host?token=secret",
+                "http://host/ #secret")) {
+            assertThatThrownBy(() -> KeptlogClient.builder().urls(url)).hasMessageNotContaining("secret");
+        }
         assertThatThrownBy(() -> KeptlogClient.builder().urls("host:3000")).hasMessageContaining("http://host:3000");
     }
 }

@@ -145,6 +145,60 @@ class ClientProducerTest extends ClientFixture {
     }
 
     @Test
+    void aSlowReplyDoesNotLeadKeysBackToTheirOldPartitions() {
+        direct.admin().addPartitions(stream, TOPIC, 1);
+        String key = IntStream.range(0, 99)
+                .mapToObj(Integer::toString)
+                .filter(one -> Integer.remainderUnsigned(Xxh32.hash(one.getBytes(UTF_8)), 3) == 2)
+                .findFirst()
+                .orElseThrow();
+        var answered = new CountDownLatch(1);
+        proxy.next(BATCH + 0, (exchange, body) -> {
+            var reply = proxy.forward(exchange, body);
+            answered.countDown();
+            release.await();
+            FaultyProxy.relay(exchange, reply);
+        });
+        Producer producer = client.newProducer().build();
+        var slow = producer.send(stream, TOPIC, Message.text("a").withPartition(0));
+        until(() -> answered.getCount() == 0);
+        direct.admin().addPartitions(stream, TOPIC, 1);
+        producer.send(stream, TOPIC, Message.text("b").withPartition(1)).join();
+        release.countDown();
+        slow.join();
+
+        assertThat(producer.send(stream, TOPIC, Message.text("c").withKey(key))
+                        .join()
+                        .partition())
+                .isEqualTo(2);
+    }
+
+    @Test
+    void repeatsARequestThatTimedOutAndDoesNotTakeAProxysWordThatNothingWasStored() {
+        Producer producer = client.newProducer().build();
+        proxy.next(
+                BATCH,
+                (exchange, body) -> {
+                    proxy.forward(exchange, body);
+                    exchange.sendResponseHeaders(408, -1);
+                },
+                FaultyProxy.refuse(503, "partition_fenced", 0),
+                FaultyProxy.refuse(408, "request_timeout", 0));
+        assertFails(send(producer, "a"), SendException.Outcome.UNKNOWN, "partition_fenced");
+        send(producer, "b").join();
+        assertThat(texts(stored())).containsExactly("a", "b");
+    }
+
+    @Test
+    void aMessageFarAboveTheServersLimitIsRefusedAndHoldsNothingUp() {
+        Producer producer = direct.newProducer().deliveryTimeout(PATIENCE).build();
+        var huge = producer.send(stream, TOPIC, Message.of(new byte[20 << 20]));
+        var next = send(producer, "a");
+        assertFails(huge, SendException.Outcome.NOT_STORED, "payload_too_large");
+        assertThat(next.join().offset()).isZero();
+    }
+
+    @Test
     void goesOnAfterAPurge() throws Exception {
         Producer producer = client.newProducer().build();
         send(producer, "a").join();

@@ -35,6 +35,15 @@ class ClientWorkerTest extends ClientFixture {
         release.await();
     }
 
+    /** Treats an interrupt as much Java code does. */
+    private void seeAndWaitQuietly(Event event) {
+        try {
+            seeAndWait(event);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
     private GroupInfo group() {
         return direct.admin().group(stream, TOPIC, GROUP).orElseThrow();
     }
@@ -154,6 +163,72 @@ class ClientWorkerTest extends ClientFixture {
         worker().start(this::see);
         awaitFinished();
         assertThat(seen).containsExactly("a/1", "a/1");
+    }
+
+    @Test
+    void aHandlerThatReturnsAfterItsInterruptHasNotFinished() {
+        store("a");
+        Worker first = worker().shutdownTimeout(Duration.ZERO).start(this::seeAndWaitQuietly);
+        until(() -> seen.size() == 1);
+        first.close();
+        assertThat(group().lag()).isOne();
+        worker().handlerTimeout(Duration.ofMillis(50)).start(this::seeAndWaitQuietly);
+        until(() -> seen.size() >= 3);
+        assertThat(seen).startsWith("a/1", "a/1", "a/2");
+    }
+
+    @Test
+    void aCloseThatIsInterruptedAcknowledgesNothingUnfinished() {
+        store("a");
+        var threads = new CopyOnWriteArrayList<Thread>();
+        Worker first = worker().start(event -> {
+            threads.add(Thread.currentThread());
+            seeAndWaitQuietly(event);
+        });
+        until(() -> seen.size() == 1);
+        Thread.currentThread().interrupt();
+        first.close();
+        assertThat(Thread.interrupted()).isTrue();
+        until(() -> !threads.getFirst().isAlive());
+        assertThat(group().lag()).isOne();
+    }
+
+    @Test
+    void saysWhenItCannotExtendALease() {
+        store("a");
+        proxy.next("/extend", FaultyProxy.refuse(503, "server_busy", 0));
+        var heard = new CopyOnWriteArrayList<String>();
+        var listener = new WorkerListener() {
+            @Override
+            public void onOutage(KeptlogException why) {
+                heard.add(why.code());
+            }
+
+            @Override
+            public void onRecovery() {
+                heard.add("back");
+            }
+        };
+        worker().lease(Duration.ofSeconds(2)).listener(listener).start(this::seeAndWait);
+        until(() -> proxy.count("/extend") >= 2);
+        assertThat(heard).startsWith("server_busy");
+        until(() -> heard.contains("back"));
+        release.countDown();
+    }
+
+    @Test
+    void aDelayBeyondTheServersLimitIsTheLongestOne() throws Exception {
+        store("a");
+        Worker worker = worker().start(event -> {
+            see(event);
+            throw new RetryException("next year", Duration.ofDays(365));
+        });
+        until(() -> seen.size() == 1);
+        worker.close();
+        assertThat(call("GET", "~/consumer-groups/" + GROUP, "")
+                        .path("retrying")
+                        .asInt())
+                .isOne();
     }
 
     @Test

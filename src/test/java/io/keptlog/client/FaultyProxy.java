@@ -102,7 +102,10 @@ final class FaultyProxy implements AutoCloseable {
     }
 
     void pass(HttpExchange exchange, byte[] body) throws IOException, InterruptedException {
-        HttpResponse<byte[]> response = forward(exchange, body);
+        relay(exchange, forward(exchange, body));
+    }
+
+    static void relay(HttpExchange exchange, HttpResponse<byte[]> response) throws IOException {
         response.headers().map().forEach((name, values) -> {
             if (!NOT_COPIED.contains(name)) {
                 exchange.getResponseHeaders().put(name, values);

@@ -16,6 +16,8 @@ import tools.jackson.databind.JsonNode;
 /** The events of one claim, and the calls that settle them. Each call can be repeated after a lost reply. For one thread. */
 final class Claim {
     private static final int REASON_MAX_BYTES = 255;
+    /** The server refuses a longer delay, and the event would come again when its lease ends. */
+    private static final Duration DELAY_MAX = Duration.ofDays(30);
     /** The server remembers a finished claim for this long. */
     private static final Duration SETTLE_MAX = Duration.ofMinutes(5);
 
@@ -52,7 +54,7 @@ final class Claim {
                 "reason",
                 shortened(chosen && failure.getMessage() != null ? failure.getMessage() : failure.toString()));
         if (failure instanceof RetryException retry) {
-            body.put("delay", retry.delay().toMillis() + "ms");
+            body.put("delay", Math.min(retry.delay().toMillis(), DELAY_MAX.toMillis()) + "ms");
         }
         settle("/release", List.of(event), body, true);
     }

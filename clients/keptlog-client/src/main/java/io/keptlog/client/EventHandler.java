@@ -6,7 +6,7 @@ package io.keptlog.client;
 public interface EventHandler {
     /**
      * Returning acknowledges the event. The thread is interrupted when the worker has lost its claim, when the handler's time is up, and when
-     * a shutdown cannot wait any longer.
+     * a shutdown cannot wait any longer. After that, returning acknowledges nothing.
      *
      * @throws RejectException makes the event a dead letter now
      * @throws RetryException retries it after a pause of your choice

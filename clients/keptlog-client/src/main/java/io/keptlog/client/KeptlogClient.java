@@ -73,6 +73,10 @@ public final class KeptlogClient implements AutoCloseable {
 
         /** The server, or several brokers of one cluster; a string may list them with commas. The default is http://127.0.0.1:3000. */
         public Builder urls(String... urls) {
+            // Before the split, because a password may contain a comma. Other errors quote the URL.
+            String all = String.join(",", urls);
+            Require.that(!all.contains("@"), "A URL must not contain credentials. Use token or password.");
+            Require.that(!all.contains("?") && !all.contains("#"), "A URL must not have a query or a fragment.");
             List<URI> parsed = Arrays.stream(urls)
                     .flatMap(list -> Arrays.stream(list.split(",")))
                     .map(String::strip)
@@ -85,14 +89,10 @@ public final class KeptlogClient implements AutoCloseable {
         }
 
         private static URI url(String text) {
-            Require.that(!text.contains("@"), "A URL must not contain credentials. Use token or password.");
             URI url = URI.create(text);
             String scheme = String.valueOf(url.getScheme()).toLowerCase(Locale.ROOT);
             Require.that(
-                    Set.of("http", "https").contains(scheme)
-                            && url.getHost() != null
-                            && url.getRawQuery() == null
-                            && url.getRawFragment() == null,
+                    Set.of("http", "https").contains(scheme) && url.getHost() != null,
                     "A URL must look like http://host:3000 or https://host/prefix, not " + text + ".");
             return URI.create(scheme + text.substring(scheme.length()));
         }

@@ -22,6 +22,7 @@ final class Lease implements AutoCloseable {
 
     private final Connection connection;
     private final ScheduledExecutorService timer;
+    private final Outage outage;
     private final String claimPath;
     private final long intervalMillis;
     private final Backoff backoff = new Backoff();
@@ -39,9 +40,10 @@ final class Lease implements AutoCloseable {
         CLOSED
     }
 
-    Lease(Connection connection, ScheduledExecutorService timer, String claimPath, long leaseMillis) {
+    Lease(Connection connection, ScheduledExecutorService timer, Outage outage, String claimPath, long leaseMillis) {
         this.connection = connection;
         this.timer = timer;
+        this.outage = outage;
         this.claimPath = claimPath;
         this.intervalMillis = leaseMillis / EXTENSIONS_PER_LEASE;
     }
@@ -50,8 +52,12 @@ final class Lease implements AutoCloseable {
         extendAfter(intervalMillis);
     }
 
+    private synchronized boolean isNeeded() {
+        return state == State.HELD || state == State.CANCELLED;
+    }
+
     private synchronized void extendAfter(long millis) {
-        if (state == State.HELD || state == State.CANCELLED) {
+        if (isNeeded()) {
             extension = timer.schedule(this::extend, millis, TimeUnit.MILLISECONDS);
         }
     }
@@ -63,11 +69,13 @@ final class Lease implements AutoCloseable {
             var unused = connection.send(
                     Request.json("POST", claimPath + "/extend", Map.of(), Duration.ofMillis(timeoutMillis)));
             backoff.reset();
+            outage.succeeded();
             extendAfter(intervalMillis);
         } catch (IOException e) {
             if (Worker.isFinal(e)) {
                 end(State.LOST);
-            } else {
+            } else if (isNeeded()) {
+                outage.failed(e);
                 // After a restart a stored claim runs its whole lease again, so an outage alone does not end it.
                 long askedMillis = e instanceof ServerRefused refused ? refused.retryAfterMillis() : 0;
                 extendAfter(Math.max(askedMillis, Math.min(intervalMillis, backoff.nextMillis(null))));

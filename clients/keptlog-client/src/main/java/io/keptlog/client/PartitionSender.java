@@ -18,7 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
+import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
@@ -36,7 +36,7 @@ final class PartitionSender implements Runnable {
     private final String path;
     private final int partition;
     private final SendQueue queue;
-    private final Consumer<Answer> answers;
+    private final ObjLongConsumer<Answer> answers;
     private final Backoff backoff = new Backoff();
     private Sequence sequence = new Sequence();
     private int batchBytes;
@@ -60,8 +60,8 @@ final class PartitionSender implements Runnable {
             Map<String, String> headers,
             int batchBytes) {}
 
-    /** @param answers sees every response */
-    PartitionSender(Shared shared, String topicPath, int partition, Consumer<Answer> answers) {
+    /** @param answers sees every response, with the System.nanoTime at which its request began */
+    PartitionSender(Shared shared, String topicPath, int partition, ObjLongConsumer<Answer> answers) {
         this.shared = shared;
         this.path = topicPath + "/events?partition_id=" + partition;
         this.partition = partition;
@@ -116,12 +116,13 @@ final class PartitionSender implements Runnable {
         if (batch.isEmpty()) {
             return;
         }
+        long askedNanos = System.nanoTime();
         try {
             Answer answer = shared.connection().send(request(batch));
-            answers.accept(answer);
+            answers.accept(answer, askedNanos);
             confirm(batch, answer.json().path("confirmations").path(0));
         } catch (IOException e) {
-            failed(batch, e);
+            failed(batch, e, askedNanos);
         }
     }
 
@@ -175,7 +176,7 @@ final class PartitionSender implements Runnable {
                 exact ? end : -1);
     }
 
-    private void failed(List<Pending> batch, IOException failure) {
+    private void failed(List<Pending> batch, IOException failure, long askedNanos) {
         lastFailure = failure;
         int unfinished = queue.exposed();
         if (!Connection.changedNothing(failure)) {
@@ -184,7 +185,7 @@ final class PartitionSender implements Runnable {
             queue.unexpose();
         }
         if (failure instanceof ServerRefused refused) {
-            answers.accept(refused.answer());
+            answers.accept(refused.answer(), askedNanos);
             if (renumbered(refused) || divided(batch, refused)) {
                 return;
             }

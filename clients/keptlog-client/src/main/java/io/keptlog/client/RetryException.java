@@ -3,7 +3,7 @@ package io.keptlog.client;
 
 import java.time.Duration;
 
-/** Thrown by a handler that knows when to try again. The delivery counts, and the delay replaces the group's back-off. */
+/** Thrown by a handler that knows when to try again. The delivery counts, and the delay, of at most 30 days, replaces the group's back-off. */
 public class RetryException extends RuntimeException {
     private static final long serialVersionUID = 1;
 

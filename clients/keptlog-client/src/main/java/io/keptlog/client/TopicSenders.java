@@ -24,6 +24,7 @@ final class TopicSenders {
             new AtomicInteger(ThreadLocalRandom.current().nextInt());
 
     private volatile int partitions;
+    private long changedNanos = System.nanoTime();
 
     TopicSenders(PartitionSender.Shared shared, String path) {
         this.shared = shared;
@@ -32,6 +33,7 @@ final class TopicSenders {
 
     /** Asks for the number of partitions by sending no events, because a user who may only send cannot read the topic. */
     void lookUp(long deadlineNanos) {
+        long askedNanos = System.nanoTime();
         Answer answer = Connection.call(Retry.within(Duration.ofNanos(deadlineNanos - System.nanoTime())), isRetry -> {
             long leftNanos = Math.max(deadlineNanos - System.nanoTime(), TimeUnit.SECONDS.toNanos(2));
             Duration timeout = Duration.ofNanos(
@@ -39,7 +41,7 @@ final class TopicSenders {
             return shared.connection()
                     .send(new Request("POST", path + "/events", shared.headers(), new BatchBody(List.of()), timeout));
         });
-        if (!learn(answer)) {
+        if (!learn(answer, askedNanos)) {
             throw new KeptlogException(
                     "http_error",
                     answer.status(),
@@ -48,12 +50,18 @@ final class TopicSenders {
         }
     }
 
-    private boolean learn(Answer answer) {
-        List<String> count = answer.header("Keptlog-Partitions-Count");
-        if (!count.isEmpty()) {
-            partitions = Integer.parseInt(count.get(0));
+    /** A slow reply may have a number from before the last change, which would move keys back. */
+    private synchronized boolean learn(Answer answer, long askedNanos) {
+        List<String> header = answer.header("Keptlog-Partitions-Count");
+        if (header.isEmpty()) {
+            return false;
         }
-        return !count.isEmpty();
+        int count = Integer.parseInt(header.get(0));
+        if (count > partitions || (count < partitions && askedNanos - changedNanos >= 0)) {
+            partitions = count;
+            changedNanos = System.nanoTime();
+        }
+        return true;
     }
 
     /** A message stays in the partition that it gets here, also if partitions are added before it is stored. */
@@ -79,8 +87,8 @@ final class TopicSenders {
     }
 
     private PartitionSender newSender(int partition) {
-        return new PartitionSender(shared, path, partition, answer -> {
-            var unused = learn(answer);
+        return new PartitionSender(shared, path, partition, (answer, askedNanos) -> {
+            var unused = learn(answer, askedNanos);
             turn.updateAndGet(
                     now -> Integer.remainderUnsigned(now, Math.max(1, partitions)) == partition ? now + 1 : now);
         });

@@ -21,7 +21,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
@@ -56,7 +55,7 @@ public final class Worker implements AutoCloseable {
     private final Set<Lease> leases = ConcurrentHashMap.newKeySet();
     private final CountDownLatch stopping = new CountDownLatch(1);
     private final CompletableFuture<Void> termination = new CompletableFuture<>();
-    private final AtomicBoolean outage = new AtomicBoolean();
+    private final Outage outage;
     private final AtomicReference<@Nullable Throwable> fatal = new AtomicReference<>();
     private volatile boolean groupExisted;
 
@@ -65,6 +64,7 @@ public final class Worker implements AutoCloseable {
         connection = settings.connection;
         groupPath = settings.groupPath;
         listener = settings.listener;
+        outage = new Outage(listener, this::stopForDefect);
         handlerTimeout = settings.handlerTimeout;
         shutdownTimeout = settings.shutdownTimeout;
         String query = "?payload=base64&max_messages=" + settings.maxMessages + "&wait=" + CLAIM_WAIT.toMillis() + "ms"
@@ -92,7 +92,6 @@ public final class Worker implements AutoCloseable {
     static boolean isFinal(IOException failure) {
         return failure instanceof ServerRefused refused
                 && refused.status() < HttpURLConnection.HTTP_INTERNAL_ERROR
-                && refused.status() != HttpURLConnection.HTTP_CLIENT_TIMEOUT
                 && !refused.isTransient()
                 // A proxy may answer 404 while it has no server.
                 && !refused.code().isEmpty();
@@ -108,7 +107,7 @@ public final class Worker implements AutoCloseable {
         } catch (InterruptedException shutDown) {
             Thread.currentThread().interrupt();
         } catch (RuntimeException | Error e) {
-            stopFor(new KeptlogException("client_error", 0, e.toString(), e));
+            stopForDefect(e);
         } finally {
             if (running.decrementAndGet() == 0) {
                 terminate();
@@ -125,14 +124,12 @@ public final class Worker implements AutoCloseable {
         } catch (IOException e) {
             if (isFinal(e)) {
                 stopFor(KeptlogException.of(e));
-            } else if (outage.compareAndSet(false, true)) {
-                listener.onOutage(KeptlogException.of(e));
+            } else {
+                outage.failed(e);
             }
             return backoff.nextMillis(e);
         }
-        if (outage.compareAndSet(true, false)) {
-            listener.onRecovery();
-        }
+        outage.succeeded();
         backoff.reset();
         claim.gaps.forEach(listener::onGap);
         if (claim.events.isEmpty()) {
@@ -140,7 +137,7 @@ public final class Worker implements AutoCloseable {
             // A server that shuts down answers at once.
             return System.nanoTime() - startNanos < CLAIM_WAIT.toNanos() / 2 ? backoff.nextMillis(null) : 0;
         }
-        try (var lease = new Lease(connection, timer, claim.path, claim.leaseMillis)) {
+        try (var lease = new Lease(connection, timer, outage, claim.path, claim.leaseMillis)) {
             leases.add(lease);
             try {
                 lease.start();
@@ -179,11 +176,14 @@ public final class Worker implements AutoCloseable {
         while (failure == null && done < events.size() && isRunning() && lease.enter(handlerTimeout)) {
             failure = call(events.get(done));
             Lease.State state = lease.leave();
-            if (failure == null) {
-                done++;
-            } else if (state == Lease.State.CANCELLED) {
+            if (state == Lease.State.CANCELLED) {
                 // The shutdown is not the event's fault.
                 failure = null;
+            } else if (failure == null && state == Lease.State.LOST) {
+                // A handler that catches its interrupt and returns has not done the work.
+                failure = new InterruptedException("The handler's time was up, or its claim was lost.");
+            } else if (failure == null) {
+                done++;
             }
         }
         claim.acknowledge(events.subList(0, done));
@@ -202,6 +202,10 @@ public final class Worker implements AutoCloseable {
         } catch (Throwable failure) {
             return failure;
         }
+    }
+
+    private void stopForDefect(Throwable defect) {
+        stopFor(new KeptlogException("client_error", 0, defect.toString(), defect));
     }
 
     private void stopFor(KeptlogException why) {
@@ -249,7 +253,7 @@ public final class Worker implements AutoCloseable {
         }
         try {
             if (!pool.awaitTermination(shutdownTimeout.toNanos(), TimeUnit.NANOSECONDS)) {
-                leases.forEach(lease -> lease.end(Lease.State.CANCELLED));
+                cancelHandlers();
                 if (!pool.awaitTermination(GRACE.toNanos(), TimeUnit.NANOSECONDS)) {
                     Connection.LOG.log(
                             Level.WARNING,
@@ -258,11 +262,16 @@ public final class Worker implements AutoCloseable {
                 }
             }
         } catch (InterruptedException e) {
+            cancelHandlers();
             Thread.currentThread().interrupt();
         } finally {
             pool.shutdownNow();
             terminate();
         }
+    }
+
+    private void cancelHandlers() {
+        leases.forEach(lease -> lease.end(Lease.State.CANCELLED));
     }
 
     /** The settings of a worker. */

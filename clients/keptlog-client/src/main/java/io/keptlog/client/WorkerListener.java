@@ -11,7 +11,7 @@ public interface WorkerListener {
         Connection.LOG.log(Level.WARNING, "Events are missing: " + gap);
     }
 
-    /** The handler has thrown. The event comes again or becomes a dead letter. */
+    /** The handler has thrown, or was interrupted other than by a shutdown. The event comes again or becomes a dead letter. */
     default void onFailure(Event event, Throwable failure) {
         Connection.LOG.log(
                 Level.WARNING, "The handler failed: " + event + " delivery=" + event.deliveryCount(), failure);
@@ -28,12 +28,13 @@ public interface WorkerListener {
     /** A thread has found nothing to claim. Events may still wait for a retry, or be with another worker. Logs nothing. */
     default void onIdle() {}
 
-    /** Claims have begun to fail. The worker keeps trying. */
+    /** Claims or extensions of leases have begun to fail. The worker keeps trying. Its handlers go on, but others may get their events. */
     default void onOutage(KeptlogException why) {
-        Connection.LOG.log(Level.WARNING, "Cannot claim events, and retrying: " + why.getMessage());
+        Connection.LOG.log(
+                Level.WARNING, "Cannot claim events or extend their leases, and retrying: " + why.getMessage());
     }
 
-    /** Claims work again after an outage. */
+    /** Claims or extensions work again after an outage. */
     default void onRecovery() {
         Connection.LOG.log(Level.INFO, "Claiming events again.");
     }

@@ -16,8 +16,8 @@ import tools.jackson.databind.JsonNode;
 
 /** An error response with the code and reason from its body. */
 public final class ServerRefused extends IOException {
-    /** Too many requests, a proxy without its server, unavailable, timeout, no space. */
-    private static final Set<Integer> TRANSIENT = Set.of(429, 502, 503, 504, 507);
+    /** A slow request, too many requests, a proxy without its server, unavailable, timeout, no space. */
+    private static final Set<Integer> TRANSIENT = Set.of(408, 429, 502, 503, 504, 507);
 
     private final Answer answer;
     private final JsonNode body;
@@ -82,10 +82,13 @@ public final class ServerRefused extends IOException {
         return TRANSIENT.contains(status()) && !isCode("partition_fenced");
     }
 
-    /** Whether the response rules out that the request has changed anything. A proxy's 503 does not. */
+    /** Whether the response rules out that the request has changed anything. A proxy's 408 or 503 does not. */
     public boolean changedNothing() {
         if (!body.path("confirmations").isEmpty() || storedLines() > 0 || isCode("transient_not_committed")) {
             return false;
+        }
+        if (status() == HttpURLConnection.HTTP_CLIENT_TIMEOUT) {
+            return !code().isEmpty();
         }
         boolean turnedAway =
                 status() == 507 || (status() == 503 && (retryAfterMillis() > 0 || isCode("partition_fenced")));

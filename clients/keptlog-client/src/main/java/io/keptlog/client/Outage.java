@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import java.io.IOException;
+import java.util.function.Consumer;
+
+/** Tells a worker's listener when claims and extensions begin to fail, and when they work again: once each, and in that order. Thread-safe. */
+final class Outage {
+    private final WorkerListener listener;
+    private final Consumer<Throwable> listenerFailed;
+    private boolean away;
+
+    Outage(WorkerListener listener, Consumer<Throwable> listenerFailed) {
+        this.listener = listener;
+        this.listenerFailed = listenerFailed;
+    }
+
+    synchronized void failed(IOException why) {
+        if (!away) {
+            away = true;
+            tell(() -> listener.onOutage(KeptlogException.of(why)));
+        }
+    }
+
+    synchronized void succeeded() {
+        if (away) {
+            away = false;
+            tell(listener::onRecovery);
+        }
+    }
+
+    /** On a timer's thread, nobody else would see the exception. */
+    private void tell(Runnable call) {
+        try {
+            call.run();
+        } catch (RuntimeException | Error e) {
+            listenerFailed.accept(e);
+        }
+    }
+}
