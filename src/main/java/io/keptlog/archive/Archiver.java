@@ -269,19 +269,21 @@ public final class Archiver implements Archive, AutoCloseable {
             lock.unlock();
             waiters.decrementAndGet();
         }
-        ArchivedLog log = Backlog.archived(confirmed(), ref, incarnation);
+        Committer.Confirmed now = confirmed();
+        ArchivedLog log = Backlog.archived(now, ref, incarnation);
         // A hole from before a purge has offsets that the partition uses again.
         return endOffset == 0
-                || (log != null
+                || (now != null
+                        && log != null
                         && log.endOffset() >= endOffset
-                        && (fromOffset >= log.firstOffset() || !isInHole(ref, fromOffset, endOffset)));
+                        && (fromOffset >= log.firstOffset() || !wasSkipped(now, log, fromOffset, endOffset)));
     }
 
-    private boolean isInHole(PartitionRef ref, long fromOffset, long endOffset) {
-        Committer.Confirmed now = confirmed();
-        return now != null
-                && now.summary().holes().stream()
-                        .anyMatch(hole -> hole.ref().equals(ref)
+    /** Whether some of these messages may have been deleted before a commit had them. */
+    private static boolean wasSkipped(Committer.Confirmed now, ArchivedLog log, long fromOffset, long endOffset) {
+        return fromOffset < now.skippedEnds().getOrDefault(log.copy(), 0L)
+                || now.summary().holes().stream()
+                        .anyMatch(hole -> hole.ref().equals(log.ref())
                                 && hole.fromOffset() < endOffset
                                 && fromOffset < hole.toOffset());
     }

@@ -3,14 +3,18 @@ package io.keptlog.archive;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.keptlog.archive.commit.Committer;
 import io.keptlog.archive.commit.DirectorySource;
 import io.keptlog.archive.commit.RefusedException;
 import io.keptlog.archive.commit.Throttle;
+import io.keptlog.archive.format.ArchiveMarker;
 import io.keptlog.archive.format.Commit;
 import io.keptlog.archive.restore.Restore;
 import io.keptlog.archive.restore.RestoreRequest;
+import io.keptlog.archive.store.ArchiveUrl;
+import io.keptlog.archive.store.ObjectStore;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.KeptlogException;
@@ -29,6 +33,7 @@ import io.keptlog.storage.file.FileLayer.StoreFile;
 import io.keptlog.storage.file.InterceptedFiles;
 import io.keptlog.storage.file.SimulatedFiles;
 import io.keptlog.storage.frame.FrameHeader;
+import io.keptlog.storage.log.LogFiles;
 import io.keptlog.storage.log.format.PartitionPaths;
 import io.keptlog.storage.log.format.SegmentHeader;
 import io.keptlog.storage.tools.RepairPlan;
@@ -36,6 +41,7 @@ import io.keptlog.storage.tools.RepairPlanner;
 import io.keptlog.storage.tools.Repairer;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.LinkedHashMap;
@@ -45,6 +51,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -247,14 +254,18 @@ class CommitTest {
         assertThat(machine.committer.problems()).anyMatch(problem -> problem.contains("0/1/0 is fenced"));
     }
 
-    @Test
-    void aDamagedFrameIsNotUploaded() throws IOException {
+    private void damageFirstFrame() throws IOException {
         try (StoreFile file = machine.files.open(
                 PartitionPaths.inPlace(Machine.DATA, new PartitionRef(0, 1, 0)).log(0), FileLayer.Mode.READ_WRITE)) {
             file.write(
                     MemorySegment.ofArray(new byte[] {1, 2, 3, 4}),
                     SegmentHeader.FIRST_FRAME_POSITION + FrameHeader.HEADER_BYTES);
         }
+    }
+
+    @Test
+    void aDamagedFrameIsNotUploaded() throws IOException {
+        damageFirstFrame();
         machine.committer.commit();
         assertThat(machine.archivedEnd(1)).isZero();
         assertThat(machine.archivedEnd(0)).isPositive();
@@ -308,16 +319,7 @@ class CommitTest {
             machine.append(1, 1);
             machine.node.offsets.store(machine.log(1).spec(), Machine.READER, round);
             store.requests.clear();
-            var source = new DirectorySource(
-                    machine.files, DataDirectorySnapshot.at(machine.files, Machine.DATA), machine.clock);
-            try (var backup = new Committer(
-                    store,
-                    source,
-                    new Committer.Settings(Machine.KEEP, false, 8 << 10),
-                    Throttle.NONE,
-                    machine.clock)) {
-                backup.commit();
-            }
+            backUp();
             assertThat(Machine.restored(store)).isEqualTo(Machine.Contents.of(machine.node));
         }
         assertThat(store.requests)
@@ -344,5 +346,158 @@ class CommitTest {
         assertThat(machine.committer.confirmed().summary().holes())
                 .map(hole -> List.of(hole.fromOffset(), hole.toOffset()))
                 .containsExactly(List.of(archived, machine.log(0).status().firstOffset()));
+    }
+
+    @Test
+    void messagesThatWereDeletedBeforeTheirUploadAreNotCalledArchived(@TempDir Path directory) throws IOException {
+        var url = new ArchiveUrl.Directory(directory);
+        try (ObjectStore place = url.open()) {
+            assertThat(ArchiveMarker.init(place)).isTrue();
+        }
+        // With this interval, only the start and a waiting writer begin a commit.
+        var settings = new ArchiveSettings(url, Duration.ofHours(1), Machine.KEEP, 0, 0, Machine.KEEP, false);
+        try (var archiver = new Archiver(settings, machine.source(), machine.node.store, 1 << 30, machine.clock)) {
+            long first = deleteOldSegments(Gap.Reason.RETENTION);
+            archiver.start();
+            boolean beforeFirstCommit = isArchived(archiver, first - 1);
+            assertThat(isArchived(archiver, first)).isTrue();
+
+            machine.append(0, 40);
+            first = deleteOldSegments(Gap.Reason.DELETION);
+            assertThat(List.of(beforeFirstCommit, isArchived(archiver, first - 1)))
+                    .containsExactly(false, false);
+            assertThat(isArchived(archiver, first)).isTrue();
+
+            assertThat(isArchived(archiver, appendOne())).isTrue();
+            machine.append(0, 40);
+            assertThat(isArchived(archiver, appendOne())).isTrue();
+            assertThat(deleteOldSegments(Gap.Reason.RETENTION)).isGreaterThan(first);
+            assertThat(isArchived(archiver, appendOne())).isTrue();
+            assertThat(isArchived(archiver, first))
+                    .as("deleted after its upload")
+                    .isTrue();
+        }
+    }
+
+    private long appendOne() {
+        return machine.log(0)
+                .append(TestBatches.batch(1, 1), Deadline.inMillis(10_000))
+                .baseOffset();
+    }
+
+    /** @return the new first offset */
+    private long deleteOldSegments(Gap.Reason reason) {
+        StoreNode.persist(machine.log(0));
+        assertThat(machine.log(0).deleteSegments(machine.log(0).status().endOffset() - 1, reason))
+                .isNotEmpty();
+        return machine.log(0).status().firstOffset();
+    }
+
+    private boolean isArchived(Archiver archiver, long offset) {
+        PartitionSpec spec = machine.log(0).spec();
+        return archiver.await(spec.ref(), spec.incarnation(), offset, offset + 1, Deadline.inMillis(120_000));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aPartitionThatIsDamagedAtTheStartHoldsTheOffsetsBack(boolean belowArchivedEnd) throws IOException {
+        machine.node.offsets.store(machine.log(1).spec(), Machine.READER, 0);
+        Machine.Contents before = machine.commit();
+        machine.append(0, 40);
+        machine.node.offsets.store(machine.log(1).spec(), Machine.READER, 2);
+        restartWithoutASegment(belowArchivedEnd);
+        machine.committer.commit();
+
+        assertThat(machine.committer.problems()).anyMatch(problem -> problem.contains("0/0/0 is damaged"));
+        assertThat(Machine.restored(store).offsets()).isEqualTo(before.offsets());
+        assertThat(machine.committer.problems().getFirst()).contains("older than the messages");
+    }
+
+    private void restartWithoutASegment(boolean early) throws IOException {
+        StoreNode.persist(machine.log(0));
+        LogFiles log = machine.node.store.appendedFiles(machine.log(0).spec());
+        machine.close();
+        int index = early ? 1 : log.segments().size() - 2;
+        machine.files.delete(log.paths().log(log.segments().get(index).baseOffset()));
+        machine.start();
+    }
+
+    @Test
+    void untilACommitIsCompleteTheReportSaysThatThereAreNoOffsets() throws IOException {
+        machine.node.offsets.store(machine.log(0).spec(), Machine.READER, 2);
+        damageFirstFrame();
+        for (int round = 0; round < 2; round++) {
+            machine.append(0, 1);
+            machine.committer.commit();
+            var files = new SimulatedFiles(2);
+            List<String> missing = Machine.restore(store, files, RestoreRequest.everything(Machine.DATA))
+                    .missing();
+            assertThat(Machine.opened(files, false).offsets().values()).allMatch(List::isEmpty);
+            assertThat(missing).anyMatch(line -> line.contains("no consumer offsets"));
+            machine.restart();
+        }
+    }
+
+    @Test
+    void aTakeOverThatMissesAnObjectSaysThatTheOldServerIsFenced() throws IOException {
+        machine.commit();
+        store.objects.remove(store.keys("data/").getFirst());
+        Throwable failure = catchThrowable(
+                () -> Machine.restored(store, new RestoreRequest(Machine.DATA, null, null, false, true)));
+        machine.append(0, 1);
+        assertThatThrownBy(machine::commit).isInstanceOf(RefusedException.class);
+        assertThat(failure).isInstanceOf(Restore.LossException.class).hasMessageContaining("already fenced");
+    }
+
+    @Test
+    void whenAPowerCutTakesFramesThatABackupHasAnotherBackupLetsTheServerUseTheArchive() throws IOException {
+        StoreNode.persist(machine.log(0));
+        StoreNode.persist(machine.log(1));
+        PartitionSpec spec = machine.log(1).spec();
+        LogFiles.Segment synced =
+                machine.node.store.appendedFiles(spec).segments().getLast();
+        machine.log(1).append(TestBatches.batch(1, 1), Deadline.inMillis(10_000));
+        LogFiles log = machine.node.store.appendedFiles(spec);
+        backUp();
+        machine.close();
+        try (StoreFile file = machine.files.open(log.paths().log(synced.baseOffset()), FileLayer.Mode.READ_WRITE)) {
+            int unsynced = Math.toIntExact(log.segments().getLast().endPosition() - synced.endPosition());
+            file.write(MemorySegment.ofArray(new byte[unsynced]), synced.endPosition());
+        }
+        machine.start();
+        assertThatThrownBy(machine::commit).isInstanceOf(RefusedException.class).hasMessageContaining("older copy");
+
+        machine.close();
+        backUp();
+        machine.start();
+        machine.append(1, 1);
+        assertThat(machine.commit()).isEqualTo(Machine.restored(store));
+    }
+
+    private void backUp() throws IOException {
+        var source = new DirectorySource(
+                machine.files, DataDirectorySnapshot.at(machine.files, Machine.DATA), machine.clock);
+        try (var backup = new Committer(
+                store, source, new Committer.Settings(Machine.KEEP, false, 8 << 10), Throttle.NONE, machine.clock)) {
+            backup.commit();
+        }
+    }
+
+    @Test
+    void aRestoreForgetsAProducerWhoseMessagesWereAllDeleted() throws IOException {
+        List<byte[]> records = TestBatches.randomRecords(machine.random, 1, 10);
+        machine.log(0).append(TestBatches.stamped(0, records), Deadline.inMillis(10_000));
+        machine.append(0, 40);
+        long unused = deleteOldSegments(Gap.Reason.RETENTION);
+        machine.commit();
+        var files = new SimulatedFiles(2);
+        Machine.restore(store, files, RestoreRequest.everything(Machine.DATA));
+        try (var restored = new Machine(store, files)) {
+            assertThat(List.of(machine, restored))
+                    .map(one -> one.log(0)
+                            .append(TestBatches.stamped(0, records), Deadline.inMillis(10_000))
+                            .duplicate())
+                    .containsExactly(true, false);
+        }
     }
 }

@@ -51,8 +51,10 @@ public final class Committer implements Closeable {
      *
      * @param number of the commit
      * @param logs only those that are known to have the same bytes as the local ones
+     * @param skippedEnds by {@link ArchivedLog#copy}, the offset after the last message that was deleted before a commit had it. Not kept over a restart
      */
-    public record Confirmed(long number, Manifest.Summary summary, Map<PartitionRef, ArchivedLog> logs) {}
+    public record Confirmed(
+            long number, Manifest.Summary summary, Map<PartitionRef, ArchivedLog> logs, Map<Long, Long> skippedEnds) {}
 
     private record Session(Lineage lineage, Draft draft, Reconciler reconciler, Uploader uploader, Repacker repacker) {}
 
@@ -64,6 +66,9 @@ public final class Committer implements Closeable {
 
     /** Keys of objects and commits that the newest state needs, and that were found damaged. */
     private final Set<String> damaged = ConcurrentHashMap.newKeySet();
+
+    /** Outlives a session, because writers may be waiting. Only the committing thread uses it. */
+    private final Map<Long, Long> skippedEnds = new HashMap<>();
 
     private volatile @Nullable Session session;
     private volatile @Nullable Confirmed confirmed;
@@ -98,7 +103,7 @@ public final class Committer implements Closeable {
         open = new Session(
                 lineage,
                 draft,
-                new Reconciler(source, draft, committed.summary().holes(), settings.keep),
+                new Reconciler(source, draft, committed.summary().holes(), skippedEnds, settings.keep),
                 new Uploader(source, draft, builder, settings.objectBytes / PACKS_PER_OBJECT_MAX),
                 new Repacker(draft, builder));
         checkedMillis = clock.millis();
@@ -132,26 +137,26 @@ public final class Committer implements Closeable {
     private void commit(Session open) throws IOException {
         confirm(open);
         Source.Moment moment = source.capture();
-        List<String> found = new ArrayList<>();
-        List<LogFiles> logs = open.reconciler.reconcile(moment, open.lineage.head(), found);
-        publish(open);
         List<String> incomplete = new ArrayList<>(moment.incomplete());
+        List<LogFiles> logs = open.reconciler.reconcile(moment, open.lineage.head(), incomplete);
+        publish(open);
         open.uploader.upload(logs, moment.millis(), incomplete);
 
         Manifest before = manifest(open.lineage);
         // Newer offsets could acknowledge a job whose result is among the messages that are missing.
         JournalCopy offsets = incomplete.isEmpty() ? moment.offsets() : before.offsets();
         if (!incomplete.isEmpty()) {
-            found.addFirst(
-                    "Consumer offsets and claims are older than the messages, because a partition cannot be archived to its end.");
-            found.addAll(incomplete);
+            incomplete.addFirst(
+                    offsets.equals(JournalCopy.EMPTY)
+                            ? "The archive has no consumer offsets or claims, because a partition cannot be archived to its end. After a restore, consumers and workers start over."
+                            : "Consumer offsets and claims are older than the messages, because a partition cannot be archived to its end.");
         }
         var summary = new Manifest.Summary(
                 moment.millis(),
                 moment.epoch(),
                 open.reconciler.holes(),
-                found.stream().limit(PROBLEMS_MAX).toList());
-        problems = Stream.concat(found.stream(), open.repacker.problems().stream())
+                incomplete.stream().limit(PROBLEMS_MAX).toList());
+        problems = Stream.concat(incomplete.stream(), open.repacker.problems().stream())
                 .limit(PROBLEMS_MAX)
                 .toList();
         Manifest after = open.draft.manifest(summary, moment.catalog(), offsets);
@@ -206,7 +211,7 @@ public final class Committer implements Closeable {
         }
         Map<PartitionRef, ArchivedLog> logs = new HashMap<>(head.manifest().logs());
         logs.values().removeIf(log -> !open.draft.matches(log));
-        confirmed = new Confirmed(head.header().number(), head.manifest().summary(), logs);
+        confirmed = new Confirmed(head.header().number(), head.manifest().summary(), logs, Map.copyOf(skippedEnds));
         if (!damaged.isEmpty()) {
             Set<String> needed = head.manifest().objects().map(DataObject::key).collect(Collectors.toSet());
             String base = Commit.key(head.header().base());

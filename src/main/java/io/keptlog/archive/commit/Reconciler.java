@@ -18,6 +18,7 @@ import java.nio.file.NoSuchFileException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -34,8 +35,11 @@ final class Reconciler {
     private final Draft draft;
     private final Duration keep;
     private final List<Manifest.Hole> holes;
+    private final Map<Long, Long> skippedEnds;
 
-    Reconciler(Source source, Draft draft, List<Manifest.Hole> holes, Duration keep) {
+    /** @param skippedEnds is kept up to date; see {@link Committer.Confirmed} */
+    Reconciler(Source source, Draft draft, List<Manifest.Hole> holes, Map<Long, Long> skippedEnds, Duration keep) {
+        this.skippedEnds = skippedEnds;
         this.source = source;
         this.draft = draft;
         this.keep = keep;
@@ -55,6 +59,9 @@ final class Reconciler {
     List<LogFiles> reconcile(Source.Moment moment, Commits.@Nullable State head, List<String> problems)
             throws IOException {
         draft.retain(moment.logs().stream().map(files -> files.spec().ref()).collect(Collectors.toSet()));
+        skippedEnds
+                .keySet()
+                .retainAll(draft.logs().stream().map(ArchivedLog::copy).collect(Collectors.toSet()));
         holes.removeIf(hole -> hole.foundMillis() < moment.millis() - keep.toMillis());
         List<LogFiles> usable = new ArrayList<>();
         for (LogFiles files : moment.logs()) {
@@ -136,6 +143,9 @@ final class Reconciler {
                 RemovalFile.read(source.files(), files.paths().removal(), log.incarnation()) == Gap.Reason.DELETION;
         ArchivedLog archived = committed == null ? null : committed.log(files.spec());
         long from = Math.max(log.firstOffset(), archived == null ? 0 : archived.endOffset());
+        if (first > from) {
+            skippedEnds.put(log.copy(), first);
+        }
         if (first > from && committed != null && !onRequest) {
             var hole = new Manifest.Hole(log.ref(), from, first, nowMillis);
             LOG.error("The archive has a hole. {}", hole.text());

@@ -254,7 +254,10 @@ public final class Restore {
                                     " ",
                                     download.failed().stream().limit(NAMED_MAX).toList()) + " Messages are missing in "
                             + broken.size() + " of " + logs.size() + " partitions, such as " + broken.getFirst()
-                            + ". Add --accept-loss to restore all the rest; what was fetched is kept for that.")
+                            + ". Add --accept-loss to restore all the rest; what was fetched is kept for that."
+                            + (request.takeOver()
+                                    ? " The old server is already fenced, and archives nothing more."
+                                    : ""))
                     .strip());
         }
         download.finish(ChronoUnit.MICROS.between(Instant.EPOCH, clock.instant()));
