@@ -28,6 +28,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.web.server.LocalServerPort;
+import tools.jackson.databind.JsonNode;
 
 @ServerTest
 @Timeout(value = 3, unit = TimeUnit.MINUTES)
@@ -200,12 +201,13 @@ class WorkCommandTest {
         assertThat(away.err()).contains("can't be reached", "0 done, 0 failed");
         assertThat(gone.err() + away.err()).doesNotContain("private");
         assertThat(received.keySet()).allMatch(request -> request.startsWith("/private "));
-        assertThat(group.claim("max_messages=9")
-                        .at("/events")
-                        .valueStream()
-                        .filter(event -> event.path("offset").asInt() == 3))
-                .singleElement()
-                .matches(event -> event.path("delivery_count").asInt() == 1);
+        // The last delivery of the redirected message may still be due, and comes first and alone.
+        JsonNode next = group.claim("max_messages=1").at("/events/0");
+        if (next.path("offset").asInt() == 2) {
+            next = group.claim("max_messages=1").at("/events/0");
+        }
+        assertThat(next.path("offset").asInt()).isEqualTo(3);
+        assertThat(next.path("delivery_count").asInt()).isOne();
         Headers first = received.get("/private 204/1");
         Mac mac = Mac.getInstance("HmacSHA256");
         mac.init(new SecretKeySpec(SECRET, "HmacSHA256"));
