@@ -44,7 +44,10 @@ final class MessageFeed implements LiveFeed {
         }
     }
 
-    /** Puts a heartbeat with an id before the first message. It follows a gap, so that a reader who resumes from it has been told of that. */
+    /**
+     * Puts an id before the first message. It follows a gap, so that a reader who resumes from it has been told of that. The id comes with a heartbeat only
+     * if there is no message, because readers take a heartbeat to mean that they have caught up.
+     */
     private void writeOpening(Polled polled, OutputStream out) throws IOException {
         Slice slice = polled.slice();
         PollStart position =
@@ -56,8 +59,10 @@ final class MessageFeed implements LiveFeed {
         }
         String id = EventId.of(position, slice.endOffset()) + (withEpoch ? "@" + slice.epoch() : "");
         out.write(("id: " + id + "\n").getBytes(StandardCharsets.US_ASCII));
-        writer.writeEvents(polled.with(nothing, null), next, withEpoch, out);
-        if (slice.count() > 0) {
+        if (slice.count() == 0) {
+            writer.writeEvents(polled.with(nothing, null), next, withEpoch, out);
+        } else {
+            out.write('\n');
             writer.writeEvents(polled.with(slice, null), cursor.nextOffset(), withEpoch, out);
         }
     }

@@ -116,7 +116,9 @@ class LiveReadingTest {
         String topic = root.newTopic(1);
         root.produce(topic, 0, "a");
         try (EventStream stream = open(topic, "kind=first")) {
-            stream.messages(1);
+            assertThat(stream.next().isMessage())
+                    .as("no heartbeat while there are messages")
+                    .isTrue();
             for (int i = 0; i < 3; i++) {
                 Event beat = stream.next();
                 assertThat(beat.name()).isEqualTo("heartbeat");
@@ -386,8 +388,7 @@ class LiveReadingTest {
         }
         String id;
         try (EventStream stream = open(topic, query)) {
-            assertThat(stream.next().name()).isEqualTo("heartbeat");
-            id = stream.lastId();
+            id = stream.idBeforeAnyMessage();
         }
         root.produce(topic, 0, "a", "b", "c", "d");
         try (EventStream stream = open(topic, query, after(id))) {

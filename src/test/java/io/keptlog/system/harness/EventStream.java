@@ -134,6 +134,22 @@ public final class EventStream implements AutoCloseable {
         return this;
     }
 
+    /** Reads up to the stream's first id, which no message may carry. */
+    public String idBeforeAnyMessage() {
+        try {
+            while (parser.lastId().isEmpty()) {
+                int one = socket.in().read();
+                Event event = one < 0 ? null : parser.take((byte) one);
+                if (one < 0 || (event != null && event.isMessage())) {
+                    throw new AssertionError("no id came before " + event);
+                }
+            }
+            return parser.lastId();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
     /** The next event whatever it is, or null at the end of the stream. */
     public @Nullable Event next() {
         try {
