@@ -2971,11 +2971,6 @@ paths:
         name: wait
         schema:
           type: string
-      - description: Whether messages in JSON get the member event. Default false.
-        in: query
-        name: with_event
-        schema:
-          type: boolean
       - description: "The context of an earlier reply as JSON. The poll is refused\
           \ with history_unavailable if the partition has been purged, or deleted\
           \ and created again, since."
@@ -3000,6 +2995,11 @@ paths:
         name: Last-Event-ID
         schema:
           type: string
+      - description: Whether messages in JSON get the member event. Default false.
+        in: query
+        name: with_event
+        schema:
+          type: boolean
       responses:
         "200":
           content:
@@ -6222,12 +6222,12 @@ components:
           type: boolean
           description: Whether it can be changed later.
     OptionText:
-      type: object
+      type:
+      - boolean
+      - string
+      - integer
       description: "A string, true, false or a whole number."
-      example: 604800000000
-      properties:
-        text:
-          type: string
+      example: 7 days
     OwnersReply:
       type: object
       description: Which broker owns which partition.

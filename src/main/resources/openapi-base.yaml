@@ -382,7 +382,6 @@ paths:
             How long the poll may wait if there are no messages: microseconds, or a time such as 500ms or 5s, at most 60s. Default 0. Live
             streams always wait.
           schema: {type: string}
-        - {name: with_event, in: query, description: Whether messages in JSON get the member event. Default false., schema: {type: boolean}}
         - name: context
           in: query
           description: >-
@@ -401,6 +400,7 @@ paths:
             The id of the last event that this reader received. The stream or poll continues after it, whatever kind and value say. Browsers
             send this header automatically.
           schema: {type: string}
+        - {name: with_event, in: query, description: Whether messages in JSON get the member event. Default false., schema: {type: boolean}}
       responses:
         "200":
           description: The messages; the list may be empty.

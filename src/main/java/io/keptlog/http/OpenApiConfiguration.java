@@ -17,6 +17,7 @@ import io.swagger.v3.oas.models.responses.ApiResponse;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -151,6 +152,12 @@ class OpenApiConfiguration {
         Objects.requireNonNull(schemas.get("Permissions"))
                 .description("On the whole server, and on single streams by id. An absent permission is not granted.")
                 .addRequiredItem("global");
+        // A single value in JSON. springdoc describes the record around it, depending on which route it reads first.
+        Schema<?> optionText = Objects.requireNonNull(schemas.get("OptionText"));
+        optionText.setProperties(null);
+        optionText.setType(null);
+        optionText.setTypes(new LinkedHashSet<>(List.of("boolean", "string", "integer")));
+        optionText.setExample("7 days");
         // springdoc cannot copy a base document in which additionalProperties is a schema.
         Schema<?> event = Objects.requireNonNull(schemas.get("Event"));
         Objects.requireNonNull(event.getProperties().get("headers"))
