@@ -203,17 +203,19 @@ class BadTimesTest {
 
     @Test
     void aCommitWhoseAnswerIsLostIsRecognisedByItsBytes() throws IOException {
-        var refusals = new AtomicInteger();
+        var lost = new AtomicInteger();
         proxy.behaviour = exchange -> {
             byte[] answer = exchange.forward();
             boolean refused = new String(answer, UTF_8).startsWith("HTTP/1.1 412");
-            refusals.addAndGet(refused ? 1 : 0);
             if (refused || !exchange.is("PUT", "/commits/")) {
                 exchange.answer(answer);
+            } else {
+                lost.incrementAndGet();
             }
         };
         writeAndAwait();
-        assertThat(refusals).hasPositiveValue();
+        // The archiver reads the object after a refused retry, and also if the SDK gives up without one.
+        assertThat(lost).hasPositiveValue();
         assertThat(archiver.status().isStuck()).isFalse();
     }
 
