@@ -61,7 +61,7 @@ class ContractClient {
                 .get(0);
         check(receipt.getStoredIn().equals("stable_storage"), receipt);
         var polled = messages.pollMessages(
-                "generated-java", "events", null, null, "first", null, 10L, null, null, null, null, null, null, null);
+                "generated-java", "events", null, null, "first", null, 10L, null, null, null, null, null, null, null, null);
         check(
                 polled.getCount() == 1
                         && Arrays.equals(polled.getMessages().get(0).getPayload(), payload),
