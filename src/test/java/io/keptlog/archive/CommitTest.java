@@ -39,6 +39,7 @@ import io.keptlog.storage.log.format.SegmentHeader;
 import io.keptlog.storage.tools.RepairPlan;
 import io.keptlog.storage.tools.RepairPlanner;
 import io.keptlog.storage.tools.Repairer;
+import io.keptlog.system.harness.Await;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
@@ -388,8 +389,10 @@ class CommitTest {
     /** @return the new first offset */
     private long deleteOldSegments(Gap.Reason reason) {
         StoreNode.persist(machine.log(0));
-        assertThat(machine.log(0).deleteSegments(machine.log(0).status().endOffset() - 1, reason))
-                .isNotEmpty();
+        // A segment stays until the state of its producers is saved, which happens after the sync.
+        Await.until("segments are deleted", Duration.ofMinutes(1), () -> !machine.log(0)
+                .deleteSegments(machine.log(0).status().endOffset() - 1, reason)
+                .isEmpty());
         return machine.log(0).status().firstOffset();
     }
 
