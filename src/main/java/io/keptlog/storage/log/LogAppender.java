@@ -140,8 +140,9 @@ final class LogAppender implements SyncTarget {
                 return null;
             }
             long end = tail.position() + frame.length();
-            if (end <= SegmentFile.limit(log.spec().options())
-                    || tail.position() == SegmentHeader.FIRST_FRAME_POSITION) {
+            boolean fits = end <= SegmentFile.limit(log.spec().options())
+                    && tail.endOffset() - tail.active().baseOffset() <= context.segmentMessagesMax();
+            if (fits || tail.position() == SegmentHeader.FIRST_FRAME_POSITION) {
                 if (end <= tail.active().space().readyEnd()) {
                     return new Attempt(write(frame, body, batch, tail), 0);
                 }

@@ -33,7 +33,8 @@ record LogContext(
         VerifiedFrames verifiedFrames,
         InflatedBlocks inflatedBlocks,
         SharedBytes inflatedUnread,
-        FrameBuffers buffers)
+        FrameBuffers buffers,
+        int segmentMessagesMax)
         implements AutoCloseable {
     private static final int INFLATED_HEAP_PART = 16;
 
@@ -54,7 +55,8 @@ record LogContext(
                 new VerifiedFrames(),
                 new InflatedBlocks(),
                 new SharedBytes(Runtime.getRuntime().maxMemory() / INFLATED_HEAP_PART),
-                new FrameBuffers());
+                new FrameBuffers(),
+                settings.segmentMessagesMax());
     }
 
     long nowMicros() {

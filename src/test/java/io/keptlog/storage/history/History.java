@@ -115,8 +115,8 @@ final class History {
         try {
             int flushAgeMillis = clients.nextBoolean() ? 1_000 : 60_000;
             // With few threads, syncs wait for each other.
-            var settings =
-                    new LogSettings(flushAgeMillis, syncsWait ? 2 : SYNC_THREADS, 60_000, 6, 2, Integer.MAX_VALUE);
+            var settings = new LogSettings(
+                    flushAgeMillis, syncsWait ? 2 : SYNC_THREADS, 60_000, 6, 2, Integer.MAX_VALUE, Integer.MAX_VALUE);
             node = new StoreNode(files, DATA, process::thread, clock, settings);
         } catch (DataDirectoryException | KeptlogException | UncheckedIOException e) {
             if (!disturbed && !model.dishonest) {

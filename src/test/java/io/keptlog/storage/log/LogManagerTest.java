@@ -330,7 +330,7 @@ class LogManagerTest {
 
     @Test
     void theNumberOfMappedSegmentsStaysBelowItsLimit() {
-        fixture.settings = new LogSettings(60_000, 2, 60_000, 4, 1, Integer.MAX_VALUE);
+        fixture.settings = new LogSettings(60_000, 2, 60_000, 4, 1, Integer.MAX_VALUE, Integer.MAX_VALUE);
         PartitionLog log = fixture.create(small(Durability.REPLICATED));
         for (int i = 0; i < 40; i++) {
             log.append(TestBatches.batch(1, 3000), soon());
