@@ -56,6 +56,13 @@ public final class SharedBytes {
             }
         }
 
+        /** As {@link #tryTake}, but only up to half of what the partition may have, so that its other users find room. */
+        public boolean tryTakeHalf(long more) {
+            synchronized (SharedBytes.this) {
+                return own + more <= shareBeside(bytes - own) / 2 && tryTake(more);
+            }
+        }
+
         /** As {@link #tryTake}, but waits for room. Must not be called by a thread that holds bytes of the same purpose. */
         public boolean take(long more, Deadline deadline) {
             synchronized (SharedBytes.this) {
@@ -93,8 +100,11 @@ public final class SharedBytes {
         if (mine == 0) {
             return all == 0 || all + more <= maxBytes;
         }
-        long leftByOthers = maxBytes - maxBytes / RESERVED_PART - (all - mine);
-        return mine + more <= leftByOthers / 2;
+        return mine + more <= shareBeside(all - mine);
+    }
+
+    private long shareBeside(long others) {
+        return (maxBytes - maxBytes / RESERVED_PART - others) / 2;
     }
 
     public Share share() {

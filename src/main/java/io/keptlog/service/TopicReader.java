@@ -168,9 +168,27 @@ public final class TopicReader implements AutoCloseable {
             }
             for (int i = 0; i < partitions.size() && eventsLeft > 0 && bytesLeft > 0; i++) {
                 PartitionSpec partition = partitions.get((cursor.turn() + i) % partitions.size());
-                if (watch == null || watch.mayHaveNews(partition.ref().partitionId())) {
-                    one(partition);
+                if ((watch == null || watch.mayHaveNews(partition.ref().partitionId())) && !tryOne(partition)) {
+                    return;
                 }
+            }
+        }
+
+        /** Returns false if the page must end before this partition, because it may hold the very memory that the read lacks. */
+        private boolean tryOne(PartitionSpec partition) {
+            int gapsBefore = gaps.size();
+            try {
+                one(partition);
+                return true;
+            } catch (KeptlogException e) {
+                if (e.code() != ErrorCode.SERVER_BUSY || parts.isEmpty()) {
+                    throw e;
+                }
+                gaps.subList(gapsBefore, gaps.size()).clear();
+                if (watch != null) {
+                    watch.hasMore(partition.ref().partitionId());
+                }
+                return false;
             }
         }
 

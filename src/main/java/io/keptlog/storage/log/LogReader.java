@@ -259,7 +259,7 @@ final class LogReader {
 
     /** Without memory, a read that has messages ends, and one that has none waits. */
     private boolean reserve(int length) {
-        if (count > 0 && !inflatedMemory.tryTake(length)) {
+        if (count > 0 && !inflatedMemory.tryTakeHalf(length)) {
             return false;
         }
         if (count == 0 && !inflatedMemory.take(length, Deadline.inMillis(INFLATE_WAIT_MAX_MILLIS))) {

@@ -24,6 +24,7 @@ import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.SimulatedFiles;
 import io.keptlog.storage.journal.FileRecoveryReports;
 import io.keptlog.storage.journal.Journal.JournalEnvironment;
+import io.keptlog.storage.log.LogSettings;
 import io.keptlog.storage.log.format.CleanShutdownFile;
 import io.keptlog.storage.tools.Dumper.Range;
 import io.keptlog.storage.tools.Verifier.ProgressListener;
@@ -147,6 +148,41 @@ class CompressedFilesTest {
         held.forEach(Slice::close);
         assertThat(readAll(log)).hasSize(1);
         node.close();
+    }
+
+    @Test
+    void oneReaderLeavesMemoryForTheOthersOfItsPartition() {
+        PartitionLog log = node.create(Durability.REPLICATED, new Random(5), SEGMENT_BYTES);
+        int large = 1 << 20;
+        long messages = Runtime.getRuntime().maxMemory() / 16 * 3 / 8 / large + 1;
+        for (long i = 0; i < messages; i++) {
+            log.append(TestBatches.batch(1, large).storedWith(StoredCompression.LZ4), soon());
+        }
+        try (Slice greedy = log.read(0, Integer.MAX_VALUE, Long.MAX_VALUE, Visibility.TOPIC);
+                Slice other = log.read(0, 1, 1, Visibility.TOPIC)) {
+            assertThat(greedy.count()).isGreaterThan(1);
+            assertThat(other.count()).isOne();
+        }
+        node.close();
+    }
+
+    @Test
+    void aSegmentEndsWhenItHasTooManyMessages() {
+        node.close();
+        var settings = new LogSettings(60_000, 2, 60_000, 16, 1, Integer.MAX_VALUE, 25);
+        try (var limited = new StoreNode(
+                new SimulatedFiles(5),
+                DATA,
+                Thread.ofPlatform().daemon().factory(),
+                InstantSource.system(),
+                settings)) {
+            PartitionLog log = limited.create(Durability.REPLICATED, new Random(5), SEGMENT_BYTES);
+            for (int i = 0; i < 7; i++) {
+                log.append(TestBatches.batch(10, 99).storedWith(StoredCompression.ZSTD), soon());
+            }
+            assertThat(log.status().segments()).isEqualTo(3);
+            assertThat(readAll(log)).hasSize(70);
+        }
     }
 
     @Test
