@@ -159,14 +159,15 @@ public final class BlockTable {
         return inflated;
     }
 
-    /** Whether the body of a frame, compressed or not, consists of as many records as its header says. */
+    /** Whether the body of a frame, compressed or not, consists of as many records as its header says. Without its library, only the table is checked. */
     public static boolean recordsFill(FrameHeader header, MemorySegment body) {
         if (header.compression() == StoredCompression.NONE) {
             return recordsFill(body, header.count());
         }
         try {
             BlockTable table = read(header, body);
-            for (int block = 0; block < table.blocks(); block++) {
+            int blocks = BlockCodec.of(header.compression()).works() ? table.blocks() : 0;
+            for (int block = 0; block < blocks; block++) {
                 table.inflate(body, block);
             }
             return true;

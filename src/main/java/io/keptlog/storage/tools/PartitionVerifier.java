@@ -25,6 +25,7 @@ import io.keptlog.storage.tools.Verifier.Finding.Severity;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -140,7 +141,7 @@ final class PartitionVerifier {
         for (FrameScanner.Hole hole : result.holes()) {
             hole(segment, last, hole, start);
         }
-        for (long odd : result.oddFrames()) {
+        for (long odd : tally.oddFrames) {
             verifier.add(
                     Severity.DAMAGE,
                     component,
@@ -264,6 +265,9 @@ final class PartitionVerifier {
         private static final long PROGRESS_STEP_BYTES = 1 << 20;
 
         private final Verifier verifier;
+        /** Positions of frames with a valid checksum whose records do not fill them. */
+        private final List<Long> oddFrames = new ArrayList<>();
+
         private long firstAppendTimeMicros;
         private long toldBytes;
         private long savedBytes;
@@ -274,6 +278,9 @@ final class PartitionVerifier {
 
         @Override
         public void frame(FrameHeader header, int headerCrc, long position, MemorySegment bytes) {
+            if (!BlockTable.recordsFill(header, header.body(bytes))) {
+                oddFrames.add(position);
+            }
             verifier.frames++;
             savedBytes += BlockTable.savedBytes(header, bytes);
             verifier.messages += header.count();

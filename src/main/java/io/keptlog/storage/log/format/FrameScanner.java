@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.log.format;
 
-import io.keptlog.storage.frame.BlockTable;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.FrameHeader;
 import io.keptlog.storage.log.format.ScanEnd.Stop;
@@ -123,17 +122,10 @@ public final class FrameScanner {
     public Contents readAll(FrameChain start, FrameVisitor visitor) {
         List<Run> runs = new ArrayList<>();
         List<Hole> holes = new ArrayList<>();
-        List<Long> oddFrames = new ArrayList<>();
-        FrameVisitor checked = (header, headerCrc, at, frame) -> {
-            if (!BlockTable.recordsFill(header, header.body(frame))) {
-                oddFrames.add(at);
-            }
-            visitor.frame(header, headerCrc, at, frame);
-        };
         long position = SegmentHeader.FIRST_FRAME_POSITION;
         FrameChain chain = start;
         while (true) {
-            ScanEnd scanned = scan(position, chain, checked);
+            ScanEnd scanned = scan(position, chain, visitor);
             long stopped = scanned.position();
             FrameChain end = scanned.end();
             if (stopped > position) {
@@ -145,7 +137,7 @@ public final class FrameScanner {
                 if (contentEnd > stopped) {
                     holes.add(new Hole(stopped, contentEnd, end.endOffset(), -1, scanned.stop()));
                 }
-                return new Contents(runs, holes, end, stopped, oddFrames);
+                return new Contents(runs, holes, end, stopped);
             }
             FrameHeader header = next.header;
             position = next.position;
@@ -307,7 +299,6 @@ public final class FrameScanner {
      *
      * @param end the point after its last intact frame
      * @param endPosition byte after that frame
-     * @param oddFrames positions of frames with a valid checksum whose records do not fill them
      */
-    public record Contents(List<Run> runs, List<Hole> holes, FrameChain end, long endPosition, List<Long> oddFrames) {}
+    public record Contents(List<Run> runs, List<Hole> holes, FrameChain end, long endPosition) {}
 }
