@@ -196,18 +196,20 @@ final class LedgerAppender implements AddEntryCallback {
     /**
      * Appends a batch and waits for the ack quorum.
      *
+     * @param refusal is thrown unless the batch is stored already
      * @param log gives what the result can be awaited on, for the place of a new frame, or null for a duplicate
      * @param stored is called once for a new frame, by one of its writers
      * @throws KeptlogException PRODUCE_TIMEOUT: the batch may be stored; any other: it is not
      */
     Appended append(
             MessageBatch batch,
+            @Nullable KeptlogException refusal,
             Deadline deadline,
             Function<@Nullable Place, SyncTarget> log,
             Consumer<StoredFrame> stored) {
         MessageBatch wanted = batch;
         while (true) {
-            Submission submission = submit(wanted, deadline);
+            Submission submission = submit(wanted, refusal, deadline);
             ProducerVerdict old = submission.old();
             if (old == null) {
                 Answer answer = Objects.requireNonNull(submission.answer());
@@ -270,7 +272,7 @@ final class LedgerAppender implements AddEntryCallback {
                 batch.compression());
     }
 
-    private Submission submit(MessageBatch batch, Deadline deadline) {
+    private Submission submit(MessageBatch batch, @Nullable KeptlogException refusal, Deadline deadline) {
         MessageBatch framed = framed(batch);
         // A small batch may share a frame, so it is compressed later, under the lock.
         FrameBody early = SharedFrame.accepts(batch) ? null : FrameBody.of(framed);
@@ -281,7 +283,7 @@ final class LedgerAppender implements AddEntryCallback {
         try {
             while (true) {
                 awaitOpen(deadline);
-                if (inFlight >= BUSY_FRAMES && SharedFrame.accepts(batch)) {
+                if (refusal == null && inFlight >= BUSY_FRAMES && SharedFrame.accepts(batch)) {
                     accepted = true;
                     SharedFrame frame = sharedWithRoomFor(length);
                     return new Submission(frame.answer, frame.add(framed), null);
@@ -303,6 +305,9 @@ final class LedgerAppender implements AddEntryCallback {
                         requireConfirmed(verdict, deadline);
                         return new Submission(null, 0, verdict);
                     }
+                }
+                if (refusal != null) {
+                    throw refusal;
                 }
                 if (batch.mayBeStoredAt(submitted.endOffset())) {
                     var answer = new Answer();

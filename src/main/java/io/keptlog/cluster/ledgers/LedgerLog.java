@@ -89,18 +89,28 @@ public final class LedgerLog extends OwnedLog {
 
     @Override
     public Appended append(MessageBatch batch, Deadline deadline) {
-        listLimit.requireRoom();
-        // Refused before anything is stored. awaitPersisted checks the bookies that have stored it.
-        if (spec().options().durability() == Durability.PERSISTED) {
-            bookieMonitor.requireSynced(roller.ensemble());
-        }
+        KeptlogException refusal = refusalOfNewMessages();
         if (batch.isRepeatable()) {
             producers.requireSnapshot(appender);
         }
-        return appender.append(batch, deadline, place -> place == null ? this : new ConfirmedAppend(place), frame -> {
-            roller.stored(frame);
-            producers.passed(frame);
-        });
+        return appender.append(
+                batch, refusal, deadline, place -> place == null ? this : new ConfirmedAppend(place), frame -> {
+                    roller.stored(frame);
+                    producers.passed(frame);
+                });
+    }
+
+    /** It says that nothing was stored, so it is no answer to the repetition of a stored batch. awaitPersisted checks the bookies that have that. */
+    private @Nullable KeptlogException refusalOfNewMessages() {
+        try {
+            listLimit.requireRoom();
+            if (spec().options().durability() == Durability.PERSISTED) {
+                bookieMonitor.requireSynced(roller.ensemble());
+            }
+            return null;
+        } catch (KeptlogException refusal) {
+            return refusal;
+        }
     }
 
     /** Remembers where a batch is. To find it by its offset may take many reads from the bookies. */

@@ -5,6 +5,8 @@ import static io.keptlog.cluster.LocalCluster.createTopic;
 import static io.keptlog.cluster.ledgers.LedgerFixture.append;
 import static io.keptlog.cluster.ledgers.LedgerFixture.readAll;
 import static io.keptlog.storage.TestLogs.refused;
+import static io.keptlog.storage.TestLogs.soon;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
@@ -23,12 +25,15 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.catalog.CatalogChange.StreamCreated;
+import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.storage.TestBatches;
 import io.keptlog.system.harness.Await;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import org.junit.jupiter.api.Test;
@@ -137,7 +142,11 @@ class ZooKeeperLimitsTest {
         var stored = new ArrayList<String>();
         try (var cluster = new LocalCluster(directory, 1);
                 LedgerFixture broker = withMaxBuffer(1_024, () -> new LedgerFixture(cluster))) {
-            broker.create(spec, policy).close();
+            MessageBatch repeatable = TestBatches.stamped(0, List.of(TestBatches.record(1, "first".getBytes(UTF_8))));
+            try (LedgerLog log = broker.create(spec, policy)) {
+                log.append(repeatable, soon());
+                stored.add("first");
+            }
             // Each opening starts a ledger.
             KeptlogException refused = catchThrowableOfType(KeptlogException.class, () -> {
                 for (int i = 0; i < 100; i++) {
@@ -151,6 +160,7 @@ class ZooKeeperLimitsTest {
             assertThat(refused.reason()).contains("ledgers", "segment_size");
 
             try (LedgerLog log = broker.reopen(spec, policy)) {
+                assertThat(log.append(repeatable, soon()).duplicate()).isTrue();
                 assertThat(readAll(log, 0)).hasSizeGreaterThan(10).isEqualTo(stored);
                 log.deleteSegments(5, Gap.Reason.RETENTION);
                 assertThat(append(log, "more").baseOffset()).isEqualTo(stored.size());
