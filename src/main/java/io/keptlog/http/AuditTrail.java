@@ -35,7 +35,7 @@ import org.springframework.web.servlet.mvc.method.annotation.RequestBodyAdviceAd
 @RestControllerAdvice
 class AuditTrail extends RequestBodyAdviceAdapter implements HandlerInterceptor {
     private static final String SUBJECT = AuditTrail.class.getName() + ".subject";
-    private static final String BARRIER = "/flush";
+    private static final String BARRIER = "flushPartition";
     private static final int FIRST_FAILURE = 400;
 
     private final AccessControl access;
@@ -94,7 +94,7 @@ class AuditTrail extends RequestBodyAdviceAdapter implements HandlerInterceptor 
                 && !request.getMethod().equals("HEAD")
                 && handler instanceof HandlerMethod method
                 && method.getBeanType() != OffsetController.class
-                && !request.getRequestURI().endsWith(BARRIER);
+                && !method.getMethod().getName().equals(BARRIER);
     }
 
     @Override

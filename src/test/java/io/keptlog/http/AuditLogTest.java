@@ -68,6 +68,13 @@ class AuditLogTest {
     }
 
     @Test
+    void noNameKeepsAChangeOutOfTheLog() {
+        root.post("/streams", "{'name': 'flush'}").expect(200);
+        root.delete("/streams/flush").expect(204);
+        assertThat(lines("event")).containsExactly("createStream", "deleteStream");
+    }
+
+    @Test
     void aRefusalForWantOfAPermissionIsLoggedToo() {
         String user = root.newUser("null");
         root.as(user, "a word").post("/streams", "{'name': 'forbidden'}").expect(403);
