@@ -12,8 +12,8 @@ import io.keptlog.domain.message.EventAttributes.Header;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.EnumSet;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -28,18 +28,38 @@ import org.jspecify.annotations.Nullable;
  */
 final class EventsParser {
     static final int LEVELS_AROUND_DATA = 3;
+    private static final Member[] MEMBERS = Member.values();
+    private static final byte[][] NAMES =
+            Arrays.stream(MEMBERS).map(member -> member.name.getBytes(UTF_8)).toArray(byte[][]::new);
 
     private final JsonScanner json;
     private final Place place;
     private final MessageIds id;
     private final EventAttributes shared;
     private final Receiver receiver;
-    private final Set<String> seen = new HashSet<>();
+    private final Set<Member> seen = EnumSet.noneOf(Member.class);
     private final List<Header> headers = new ArrayList<>();
     private int headersBytes;
     private byte @Nullable [] key;
     private @Nullable String contentType;
     private @Nullable ByteBuffer payload;
+
+    private enum Member {
+        BASE64,
+        DATA,
+        TEXT,
+        KEY,
+        CONTENT_TYPE,
+        OTHER_HEADERS,
+        HEADERS,
+        ID,
+        PARTITION_ID,
+        OFFSET,
+        TIME,
+        DELIVERY_COUNT;
+
+        private final String name = name().toLowerCase(Locale.ROOT);
+    }
 
     interface Receiver {
         void event(EventAttributes attributes, byte[] payload, int from, int length);
@@ -68,7 +88,9 @@ final class EventsParser {
                 json.requireKind('[', "an array");
                 int index = 0;
                 for (boolean next = json.beginArray(); next; next = json.nextElement()) {
-                    event("events[" + index++ + "]");
+                    place.message("events", index++);
+                    event();
+                    place.top("events");
                 }
                 place.top("");
             } else {
@@ -89,8 +111,7 @@ final class EventsParser {
                 UTF_8);
     }
 
-    private void event(String path) {
-        place.top(path);
+    private void event() {
         json.requireKind('{', "an object");
         seen.clear();
         headers.clear();
@@ -99,11 +120,11 @@ final class EventsParser {
         contentType = null;
         payload = null;
         for (boolean more = json.beginObject(); more; more = json.nextMember()) {
-            String name = name();
-            place.top(path + "." + name);
-            json.refuseTwice(!seen.add(name));
-            member(name);
-            place.top(path);
+            Member member = member();
+            place.member(member.name);
+            json.refuseTwice(!seen.add(member));
+            read(member);
+            place.member("");
         }
         if (payload == null) {
             throw place.refuse(ErrorCode.INVALID_COMMAND, "An event needs one of data, text and base64.");
@@ -111,33 +132,37 @@ final class EventsParser {
         receiver.event(attributes(), payload.array(), payload.arrayOffset() + payload.position(), payload.remaining());
     }
 
-    private void member(String name) {
-        switch (name) {
-            case "partition_id", "offset", "time", "delivery_count" -> json.skipValue();
-            case "data" -> {
-                json.peek();
+    private Member member() {
+        for (int i = 0; i < MEMBERS.length; i++) {
+            if (json.textIs(NAMES[i])) {
+                return MEMBERS[i];
+            }
+        }
+        place.member(name());
+        throw place.refuse(
+                ErrorCode.INVALID_COMMAND,
+                "Unknown member. An event has one of data, text and base64, and may have id, key, content_type, headers and other_headers.");
+    }
+
+    private void read(Member member) {
+        if (json.peek() == 'n' && member != Member.DATA) {
+            json.readNull();
+            return;
+        }
+        switch (member) {
+            case PARTITION_ID, OFFSET, TIME, DELIVERY_COUNT -> json.skipValue();
+            case DATA -> {
                 int start = json.position();
                 json.skipValue();
                 payload(ByteBuffer.wrap(json.body(), start, json.position() - start));
             }
-            case "text" -> unlessNull(() -> payload(ByteBuffer.wrap(string())));
-            case "base64" -> unlessNull(() -> payload(ByteBuffer.wrap(base64())));
-            case "id" -> unlessNull(this::id);
-            case "key" -> unlessNull(() -> key = value());
-            case "content_type" -> unlessNull(() -> contentType = new String(string(), UTF_8));
-            case "headers" -> unlessNull(this::headers);
-            case "other_headers" -> unlessNull(this::otherHeaders);
-            default -> throw place.refuse(
-                    ErrorCode.INVALID_COMMAND,
-                    "Unknown member. An event has one of data, text and base64, and may have id, key, content_type, headers and other_headers.");
-        }
-    }
-
-    private void unlessNull(Runnable read) {
-        if (json.peek() == 'n') {
-            json.readNull();
-        } else {
-            read.run();
+            case TEXT -> payload(ByteBuffer.wrap(string()));
+            case BASE64 -> payload(ByteBuffer.wrap(base64()));
+            case ID -> id();
+            case KEY -> key = value();
+            case CONTENT_TYPE -> contentType = new String(string(), UTF_8);
+            case HEADERS -> headers();
+            case OTHER_HEADERS -> otherHeaders();
         }
     }
 
@@ -198,7 +223,7 @@ final class EventsParser {
                     .filter(header -> !own.contains(foldedName(header)))
                     .forEach(headers::add);
         }
-        String type = contentType == null && seen.contains("data") ? ContentTypes.JSON : contentType;
+        String type = contentType == null && seen.contains(Member.DATA) ? ContentTypes.JSON : contentType;
         return here(() -> new EventAttributes(shared.key() == null ? key : shared.key(), type, headers));
     }
 

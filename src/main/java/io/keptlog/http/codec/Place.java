@@ -6,6 +6,7 @@ import io.keptlog.domain.KeptlogException;
 
 /** The current position in a produce body, so that each error names its message and member. Not thread-safe. */
 final class Place {
+    private String list = "";
     private int message = -1;
     private int header = -1;
     private String member = "";
@@ -17,7 +18,9 @@ final class Place {
         member(name);
     }
 
-    void message(int index) {
+    /** @param listName the member of the body that has the messages */
+    void message(String listName, int index) {
+        list = listName;
         message = index;
         member("");
     }
@@ -52,7 +55,7 @@ final class Place {
     public String toString() {
         var text = new StringBuilder();
         if (message >= 0) {
-            text.append("messages[").append(message).append(']');
+            text.append(list).append('[').append(message).append(']');
             if (!member.isEmpty()) {
                 text.append('.');
             }

@@ -211,7 +211,7 @@ final class SendMessagesParser {
                 throw place.refuse(
                         ErrorCode.TOO_MANY_MESSAGES, "At most " + Limits.MESSAGES_PER_BATCH_MAX + " messages.");
             }
-            place.message(index++);
+            place.message("messages", index++);
             message();
             place.top("messages");
         }
