@@ -20,8 +20,8 @@ import time
 
 import run
 
-JOBS = {1: 20_000, 100: 300_000}
-WARM_UP_ROUNDS = 6
+JOBS = {1: 20_000, 100: 200_000}
+WARM_UP_ROUNDS = 4
 
 
 class Nats(run.Process):

@@ -361,6 +361,12 @@ class ClientLoad:
              server.url, stream, topic, str(size), "wait" if waits else "no-wait"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         print(server.authorization.split()[1], file=self.process.stdin, flush=True)
 
+    def warm_up(self) -> None:
+        """The JDK compiles its HTTP client after many requests. Few threads send them soonest, because their batches are small."""
+        threads, self.threads = self.threads, min(2, self.threads)
+        self.run(0, WARM_UP_SECONDS)
+        self.threads = threads
+
     def run(self, _connections: int, seconds: int) -> "Result":
         assert self.process.stdout
         before = self.server.processor_seconds()
@@ -451,6 +457,7 @@ def measure_client(keptlog: Keptlog, peer: DurableStreams | None, jar: str, seco
         waits = count == 1
         path = keptlog.topic("persisted")
         with contextlib.closing(ClientLoad(keptlog, jar, path, size, threads, waits)) as client:
+            client.warm_up()
             by_hand = f"wrk, {connections} connections, " + ("does not batch" if waits else f"batches of {count}")
             loads: dict[str, ClientLoad | Load] = {
                 "Java client, batches by itself": client,

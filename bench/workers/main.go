@@ -179,22 +179,22 @@ func (c *connection) natsMessage() string {
 	}
 }
 
+// Asks only for jobs that are there: with no_wait, NATS 2.9 left a worker without an answer.
 func fetch(c *connection) int {
-	c.publish("$JS.API.CONSUMER.MSG.NEXT."+*name+".g", fmt.Sprintf(`{"batch":%d,"no_wait":true}`, *batch), true)
+	if int(nextOffset.Add(int64(*batch))) > *jobs {
+		return 0
+	}
+	c.publish("$JS.API.CONSUMER.MSG.NEXT."+*name+".g", fmt.Sprintf(`{"batch":%d}`, *batch), true)
 	var acks []string
 	for len(acks) < *batch {
-		ack := c.natsMessage()
-		if ack == "" {
-			break
+		if ack := c.natsMessage(); ack != "" {
+			acks = append(acks, ack)
 		}
-		acks = append(acks, ack)
 	}
 	for i, ack := range acks {
 		c.publish(ack, "+ACK", i == len(acks)-1)
 	}
-	if len(acks) > 0 {
-		c.natsMessage()
-	}
+	c.natsMessage()
 	return len(acks)
 }
 
@@ -223,7 +223,7 @@ func main() {
 	for worker := 1; worker <= *workers; worker++ {
 		socket, err := net.Dial("tcp", *address)
 		must(err)
-		must(socket.SetDeadline(start.Add(10 * time.Minute)))
+		must(socket.SetDeadline(start.Add(time.Minute)))
 		c := &connection{ReadWriter: bufio.NewReadWriter(bufio.NewReaderSize(socket, 1<<16), bufio.NewWriterSize(socket, 1<<16)), number: worker}
 		if strings.HasPrefix(*protocol, "nats") {
 			fmt.Fprintf(c, "CONNECT {\"verbose\":false,\"headers\":true}\r\nSUB inbox.%d 1\r\n", worker)
