@@ -39,6 +39,7 @@ record ProduceExtras(
     private static final String PARTITION = "Keptlog-Partition";
     private static final String MESSAGE_ID = "Keptlog-Message-Id";
     private static final String DURABILITY = "Keptlog-Durability";
+    private static final List<String> IDEMPOTENCY_KEYS = List.of("Idempotency-Key", "X-Idempotency-Key");
     private static final String ON_EVENTS = "It is a query parameter of the topic's /events.";
     private static final List<String> PLAIN_HEADERS = List.of(
             WriteHeaders.PRODUCER_ID,
@@ -66,12 +67,15 @@ record ProduceExtras(
     void check(HttpServletRequest request, HttpServletResponse response, @Nullable ExtraMembers members) {
         var extras = new Extras(response, () -> settings(request));
         extras.check(request, form.known);
-        if (request.getHeader("Idempotency-Key") != null) {
-            // Not refused, because some clients and gateways add it to every POST.
-            Warnings.add(
-                    response,
-                    "ignored",
-                    "The header 'Idempotency-Key' has no effect here, so a retry is stored again. Send to the topic's /events instead.");
+        for (String header : IDEMPOTENCY_KEYS) {
+            if (request.getHeader(header) != null) {
+                // Not refused, because some clients and gateways add it to every POST.
+                Warnings.add(
+                        response,
+                        "ignored",
+                        "The header '" + header
+                                + "' has no effect here, so a retry is stored again. Send to the topic's /events instead.");
+            }
         }
         if (members != null) {
             members.visit((path, known, values, unknown) -> {

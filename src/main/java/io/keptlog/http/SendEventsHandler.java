@@ -84,6 +84,12 @@ class SendEventsHandler {
         Extras.refuseAll(request, KNOWN);
         WriteOptions options = confirmations.optionsOf(request);
         byte[] idempotencyKey = idempotencyKey(request, options);
+        if (idempotencyKey == null && request.getHeader("X-" + IDEMPOTENCY_KEY) != null) {
+            Warnings.add(
+                    response,
+                    "ignored",
+                    "The header 'X-Idempotency-Key' has no effect, so a retry is stored again. Send Idempotency-Key, or add id_from=X-Idempotency-Key to the URL.");
+        }
         EventForm form = form(request, idempotencyKey != null);
         Partitioning partitioning = partitioning(request, form.shared().key());
         WriteHeaders.requireFixed(options, partitioning, "partition_id");

@@ -129,6 +129,21 @@ class SendEventsTest extends EventsFixture {
     }
 
     @Test
+    void anIdempotencyKeyUnderItsOldNameCountsOnlyWhenItIsNamed() {
+        String[] headers = {"Content-Type", Client.BYTES, "X-Idempotency-Key", "refund-1"};
+        for (String route : List.of("/events", "/messages")) {
+            assertThat(root.send("POST", topic + route, "a", headers)
+                            .expect(201)
+                            .header("Keptlog-Warning"))
+                    .contains("X-Idempotency-Key", "stored again");
+        }
+        String named = topic + "/events?id_from=X-Idempotency-Key";
+        assertThat(root.send("POST", named, "a", headers).expect(201).headers().allValues("Keptlog-Warning"))
+                .isEmpty();
+        root.send("POST", named, "a", headers).expect(200);
+    }
+
+    @Test
     void eachEventGoesWhereItsKeyGoesAsAMessage() {
         topic = root.newTopic(4);
         String lines = IntStream.range(0, 2_500)
