@@ -38,12 +38,12 @@ import org.springframework.util.FileSystemUtils;
 
 /**
  * What an archive in a directory costs: {@code bench/run.sh --archive}. It prints each figure beside its target. Payloads are random letters, and
- * none repeats within a compressed block. {@code -Dbench.seconds=10 -Dbench.turns=3 -Darchive.megabytes=10000}.
+ * none repeats within a compressed block. {@code -Dbench.seconds=10 -Dbench.turns=7 -Darchive.megabytes=10000}.
  */
 @Tag("bench")
 class ArchiveCostIT {
     private static final Duration MEASURED = Duration.ofSeconds(Integer.getInteger("bench.seconds", 10));
-    private static final int TURNS = Integer.getInteger("bench.turns", 3);
+    private static final int TURNS = Integer.getInteger("bench.turns", 7);
     private static final long LOG_BYTES = Long.getLong("archive.megabytes", 10_000) * 1_000_000;
     private static final Duration PATIENCE = Duration.ofMinutes(30);
     private static final int CONNECTIONS = 16;

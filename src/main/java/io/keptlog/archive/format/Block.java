@@ -13,8 +13,8 @@ public final class Block {
     /** The content of a block, unless a single frame or record is larger. */
     public static final int CONTENT_BYTES = 1 << 20;
 
-    /** Higher levels cost more processor time than the server spends on receiving the same messages. */
-    static final int LEVEL = 1;
+    /** JSON logs shrink to 0.35. Level 1 gives 0.24, but can take a third of the processor time that the server needs to receive them. */
+    private static final int LEVEL = -5;
 
     private static final int HEADER_BYTES = 8;
 

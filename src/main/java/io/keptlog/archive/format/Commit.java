@@ -91,7 +91,7 @@ public record Commit(Header header, ManifestChange change) {
     public byte[] encode() throws IOException {
         var out = new ByteArrayOutputStream();
         out.write(new byte[ChecksummedFile.CONTENT_AT]);
-        try (var compressed = new ZstdOutputStreamNoFinalizer(out, Block.LEVEL)) {
+        try (var compressed = new ZstdOutputStreamNoFinalizer(out, 1)) {
             JSON.writeValue(compressed, this);
         }
         byte[] bytes = out.toByteArray();
