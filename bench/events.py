@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Measures what the events route and Idempotency-Key cost: bench/run.sh --events [--rounds 7] [--keys 1000000] [--jar JAR]
+"""Measures what the events route and Idempotency-Key cost: bench/run.sh --events [--rounds 15] [--keys 1000000] [--jar JAR]
 
 One payload of 1 KB from 64 connections, through …/messages, …/events, and …/events with a new key each time. Then the start after
 SIGKILL with so many keys, beside the same directory once the keys' window has passed. Needs wrk and an otherwise idle machine.
@@ -51,7 +51,7 @@ def restart(server: run.Keptlog) -> float:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=7)
+    parser.add_argument("--rounds", type=int, default=15)
     parser.add_argument("--keys", type=int, default=1_000_000)
     parser.add_argument("--jar", default=run.HERE.parent / "target" / "keptlog.jar")
     options = parser.parse_args()
@@ -65,7 +65,7 @@ def main() -> None:
             "…/events": run.Load(server, "POST", topic + "/events", body, "text/plain"),
             "…/events with an Idempotency-Key": keyed(server, topic + "/events", body)}
         print("| 1 × 1 KB, replicated | requests/s | processor µs a request |\n|---|---|---|")
-        for name, result in run.measure(loads, CONNECTIONS, 1, options.rounds, 6, 3).items():
+        for name, result in run.measure(loads, CONNECTIONS, 1, options.rounds, 12, 10).items():
             print(f"| {name} | {result.rate:.0f} | {result.cpu_us:.1f} |", flush=True)
         while gauge(server, "keptlog_idempotency_keys") < options.keys:
             loads["…/events with an Idempotency-Key"].run(CONNECTIONS, 2)
