@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -44,6 +45,7 @@ class CompatibilityTest {
         }
     }
 
+    @Tag("long")
     @ParameterizedTest
     @MethodSource("sets")
     void theDataDirectoryOfAStoppedServerOpensWithEverythingInIt(Path set) throws Exception {

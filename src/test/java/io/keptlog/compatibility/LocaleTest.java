@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -26,6 +27,7 @@ import org.springframework.web.util.UriUtils;
  * No name, number or comparison depends on the locale. db3c11a wrote the directories in {@code src/test/resources/locales}: two messages and an
  * offset in a Persian locale, and for two of them a second start, in which nobody could log in.
  */
+@Tag("long")
 class LocaleTest {
     private static final String TOPIC = "/streams/orders/topics/events";
 

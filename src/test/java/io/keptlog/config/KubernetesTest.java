@@ -27,6 +27,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Starts the server with the variables that a manifest and the kubelet give it, even with service links, and asks it what they would ask. */
+@Tag("long")
 class KubernetesTest {
     @TempDir
     Path directory;
@@ -59,7 +60,6 @@ class KubernetesTest {
     }
 
     @Test
-    @Tag("long")
     void aBrokerStartsAndAnswersItsProbesAndItsScrape() throws Exception {
         try (var cluster = new LocalCluster(directory, 0)) {
             check(

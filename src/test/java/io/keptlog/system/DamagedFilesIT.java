@@ -25,6 +25,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
@@ -38,6 +39,7 @@ import tools.jackson.databind.JsonNode;
  */
 // Reported elsewhere: Iggy PR 3970.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@Tag("long")
 class DamagedFilesIT {
     /** So that nothing is synced behind the test's back. */
     private static final String NO_SYNC_BY_AGE = "--keptlog.flush-age=1h";

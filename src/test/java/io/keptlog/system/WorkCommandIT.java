@@ -16,10 +16,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A real worker process, while it and its server are killed. */
+@Tag("long")
 class WorkCommandIT {
     private static final Duration PATIENCE = Duration.ofMinutes(2);
     private static final int JOBS = 60;
