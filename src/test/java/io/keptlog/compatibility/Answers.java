@@ -57,8 +57,8 @@ record Answers(Instant time, List<Exchange> exchanges) {
             int status,
             JsonNode answer) {
         private static final JsonMapper JSON = JsonMapper.shared();
-        private static final List<String> OF_ONE_RUN =
-                List.of("access_token", "persisted_end_offset", "ledger_id", "entry_id");
+        private static final List<String> OF_ONE_RUN = List.of(
+                "access_token", "persisted_end_offset", "ledger_id", "entry_id", "cursor", "lag_seconds", "hindrance");
         private static final List<String> OF_ERRORS = List.of("id", "code", "field");
 
         /** Sends the request and takes whatever comes as its answer. */

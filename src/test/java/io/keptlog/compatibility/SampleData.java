@@ -56,6 +56,9 @@ final class SampleData {
         messages(first + "/topics/all-options");
         messages(first + "/topics/defaults");
         users(name);
+        if (client.get(first + "/topics/defaults/events").status() != 404) {
+            new SampleEvents(this, first).write();
+        }
     }
 
     /** A reader who has seen this message, which a recovery has cut, is told so: the log remembers which start has written what. */
@@ -388,13 +391,13 @@ final class SampleData {
         }
     }
 
-    private void ask(String method, String path, String body, Map<String, String> headers) {
+    void ask(String method, String path, String body, Map<String, String> headers) {
         questions.add(new Question(method, path, headers, Client.json(body), 0));
     }
 
     // --- plain HTTP ---
 
-    private JsonNode call(String method, String path, String json) {
+    JsonNode call(String method, String path, String json) {
         Reply reply = send(method, path, json, Map.of("Content-Type", "application/json"));
         if (reply.status() >= 300) {
             throw new AssertionError(method + " " + path + " " + json + ": " + reply);
@@ -402,7 +405,7 @@ final class SampleData {
         return reply.body().length == 0 ? tools.jackson.databind.node.MissingNode.getInstance() : reply.json();
     }
 
-    private Reply send(String method, String path, String body, Map<String, String> headers) {
+    Reply send(String method, String path, String body, Map<String, String> headers) {
         var lines = new ArrayList<String>();
         headers.forEach((name, value) -> lines.addAll(List.of(name, value)));
         return client.send(method, path, Client.json(body), lines.toArray(String[]::new));
