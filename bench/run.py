@@ -11,7 +11,7 @@ The first column is target/keptlog.jar. Beside it run a plain servlet in the sam
 do, and what the options name: another build, Electric's server (cargo install durable-streams), Apache Iggy, and Redis.
 A second table shows varied JSON logs with each stored_compression: their bytes on disk, and the rate that a disk of 125 MB/s would allow.
 A third shows the Java client beside wrk; --only 'Java client' measures nothing else.
-The tables are also written to target/bench.md. --short measures the rows of docs/performance.md, in about seven minutes.
+The tables are also written to target/bench.md. --short measures the rows of docs/performance.md, in about a quarter of an hour.
 With --start, it measures the time until the server is ready, and its first seconds under load. A keptlog.aot beside a jar is used as its cache.
 Needs wrk, a JDK 25 and an otherwise idle machine. The load generator takes a part of that machine, so only the ratios mean something.
 """
@@ -499,11 +499,11 @@ def main():
     parser.add_argument("--redis", action="store_true", help="also redis-server, from the path")
     parser.add_argument("--netty", action="store_true", help="also a plain Netty handler")
     parser.add_argument("--start", action="store_true", help="only the start and the first seconds")
-    parser.add_argument("--short", action="store_true", help="fewer rows, in 9 rounds of 1 s after a shorter warm-up")
+    parser.add_argument("--short", action="store_true", help="fewer rows, in 15 rounds of 1 s after a shorter warm-up")
     options = parser.parse_args()
     if options.short:
-        options.seconds, options.rounds = 1, 9
-    first_warm_up, later_warm_up, more_max = (8, 2, 6) if options.short else (WARM_UP_SECONDS, 5, WARM_UP_MORE_MAX)
+        options.seconds, options.rounds = 1, 15
+    first_warm_up, later_warm_up, more_max = (20, 4, 10) if options.short else (WARM_UP_SECONDS, 5, WARM_UP_MORE_MAX)
     if options.start:
         measure_start(options.jar, options.rounds)
         return
