@@ -11,12 +11,14 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.springframework.beans.factory.annotation.Autowired;
 
 /** The path by which Iggy's clients poll since 0.10. */
 @ServerTest
+@ExtendWith(NoLiveReaders.class)
 class DeferredPollTest {
     private static final String WAITS = "?wait_us=60000000&request_timeout_us=61000000&";
 

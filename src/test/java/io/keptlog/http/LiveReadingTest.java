@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -27,6 +28,7 @@ import org.springframework.boot.test.web.server.LocalServerPort;
 
 /** Streams of server-sent events over real connections: what a reader gets, how it goes on, and how it ends. */
 @ServerTest
+@ExtendWith(NoLiveReaders.class)
 class LiveReadingTest {
     private static final Duration SOON = Duration.ofSeconds(60);
 

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -23,6 +24,7 @@ import org.springframework.boot.test.web.server.LocalServerPort;
 
 /** Polls with {@code wait}: until there is something, until their time is over, or until their user has lost the right to read. */
 @ServerTest
+@ExtendWith(NoLiveReaders.class)
 class LongPollTest {
     private static final Duration SOON = Duration.ofSeconds(60);
 
