@@ -246,11 +246,8 @@ class ArchiveIT {
         Map<String, String> environment = new HashMap<>(ServerProcess.ROOT);
         environment.putAll(
                 Map.of("SERVER_PORT", Integer.toString(port), "KEPTLOG_CLIENT_URL", "http://127.0.0.1:" + port));
-        Shell.Outcome outcome = PastedCommands.run(
-                "set -eu -o pipefail\ntrap 'kill $(jobs -p) 2> /dev/null || true' EXIT\n" + PastedCommands.of(PAGE),
-                directory,
-                port,
-                environment);
+        Shell.Outcome outcome =
+                PastedCommands.run("set -eu -o pipefail\n" + PastedCommands.of(PAGE), directory, port, environment);
         assertThat(outcome.exitCode()).as(outcome.output()).isZero();
         PastedCommands.requireShown(PAGE, outcome.output());
     }

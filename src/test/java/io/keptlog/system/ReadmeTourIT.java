@@ -8,12 +8,9 @@ import io.keptlog.system.harness.PastedCommands;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
 import io.keptlog.system.harness.UnpackedJar;
-import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
@@ -53,26 +50,21 @@ class ReadmeTourIT {
 
     private static void tour(Path where, String path) throws Exception {
         int port = FreePorts.next();
-        String script = PastedCommands.of(Path.of("README.md"));
+        Path readme = where.resolve("README.md");
+        String script = PastedCommands.of(readme);
         assertThat(script).as("the tour names its port").contains("127.0.0.1:3000");
-        List<ProcessHandle> started;
-        String seen;
-        try {
-            seen = PastedCommands.run(
-                            "set -u\n" + script,
-                            where,
-                            port,
-                            Map.of("PATH", path, "SERVER_PORT", Integer.toString(port)))
-                    .output();
-        } finally {
-            started = stopServers(port);
-        }
+        Shell.Outcome outcome = PastedCommands.run(
+                "set -u\n" + script + "\ncurl -fs -o /dev/null http://127.0.0.1:3000/ping",
+                where,
+                port,
+                Map.of("PATH", path, "SERVER_PORT", Integer.toString(port)));
+        String seen = outcome.output();
         System.out.println(seen);
-        PastedCommands.requireShown(Path.of("README.md"), seen);
-        assertThat(started)
+        PastedCommands.requireShown(readme, seen);
+        assertThat(outcome.exitCode())
                 .as("the server runs at the end of the tour\n" + Files.readString(where.resolve("keptlog.out")))
-                .isNotEmpty();
-        long lines = Files.readString(Path.of("README.md")).lines().count();
+                .isZero();
+        long lines = Files.readString(readme).lines().count();
         assertThat(seen)
                 .contains("ready again\n")
                 .contains("\"stored_in\":\"stable_storage\"")
@@ -89,23 +81,5 @@ class ReadmeTourIT {
 
     private static long count(String text, String part) {
         return Pattern.compile(part, Pattern.LITERAL).matcher(text).results().count();
-    }
-
-    /** The tour leaves its server running: it is found by its port, which no other process can have. */
-    private static List<ProcessHandle> stopServers(int port) {
-        List<ProcessHandle> servers = ProcessHandle.allProcesses()
-                .filter(p -> environmentOf(p).contains("SERVER_PORT=" + port + "\0"))
-                .filter(p -> p.info().command().orElse("").endsWith("java"))
-                .toList();
-        servers.forEach(ProcessHandle::destroyForcibly);
-        return servers;
-    }
-
-    private static String environmentOf(ProcessHandle process) {
-        try {
-            return Files.readString(Path.of("/proc/" + process.pid() + "/environ"), StandardCharsets.ISO_8859_1);
-        } catch (IOException e) {
-            return "";
-        }
     }
 }

@@ -29,6 +29,9 @@ public final class PastedCommands {
 
     private static final String PORT = "127.0.0.1:3000";
 
+    /** A server still creates files while it stops, so the directory cannot be deleted until it has ended. */
+    private static final String END_JOBS = "trap 'kill $(jobs -p) 2> /dev/null || true; wait' EXIT\n";
+
     private PastedCommands() {}
 
     /** Of all blocks. */
@@ -90,13 +93,13 @@ public final class PastedCommands {
     }
 
     /**
-     * Runs a script as it is but for the port.
+     * Runs a script as it is but for the port. Its background jobs have ended when this returns.
      *
      * @param environment the only KEPTLOG_ and IGGY_ variables that it sees
      */
     public static Shell.Outcome run(String script, Path where, int port, Map<String, String> environment)
             throws IOException {
-        Path file = Files.writeString(where.resolve("pasted.sh"), script.replace(PORT, "127.0.0.1:" + port));
+        Path file = Files.writeString(where.resolve("pasted.sh"), END_JOBS + script.replace(PORT, "127.0.0.1:" + port));
         ProcessBuilder bash = new ProcessBuilder("bash", file.toString()).directory(where.toFile());
         bash.environment().keySet().removeIf(n -> n.startsWith("KEPTLOG_") || n.startsWith("IGGY_"));
         bash.environment().put("KEPTLOG_CLIENT_PROMPT", "never");

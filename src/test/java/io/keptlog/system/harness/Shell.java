@@ -36,6 +36,7 @@ public final class Shell {
                         .redirectOutput(output.toFile())
                         .start();
                 if (!process.waitFor(DEADLINE_SECONDS, TimeUnit.SECONDS)) {
+                    process.descendants().forEach(ProcessHandle::destroyForcibly);
                     process.destroyForcibly();
                     throw new AssertionError(
                             String.join(" ", command.command()) + " does not end: " + Files.readString(output));
