@@ -156,12 +156,25 @@ class ProduceHandler {
             HttpServletRequest request,
             HttpServletResponse response)
             throws IOException {
-        long lines;
-        try {
-            lines = codec.readNdjson(request.getInputStream(), request.getContentLengthLong(), attributes, batch -> {
+        var sink = new ProduceCodec.BatchSink() {
+            @Override
+            public void store(MessageBatch batch) {
                 check.run();
                 stored.append(batch);
-            });
+            }
+
+            @Override
+            public void notText(String found) {
+                Warnings.add(
+                        response,
+                        "not_text",
+                        "The body looks like " + found + ", but was split at line feeds as it is. Send UTF-8, and name"
+                                + " a compression in Content-Encoding.");
+            }
+        };
+        long lines;
+        try {
+            lines = codec.readNdjson(request.getInputStream(), request.getContentLengthLong(), attributes, sink);
         } catch (KeptlogException e) {
             stored.awaitBefore(e);
             throw e;

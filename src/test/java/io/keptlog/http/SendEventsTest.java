@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
@@ -101,6 +102,52 @@ class SendEventsTest extends EventsFixture {
                 .isEmpty();
         assertThat(payloads()).containsExactly("{\"a\" : 1.0e1}", "\"\\u00e4\\ud800\"", "null", "{}");
         read("").has("/events/3/content_type", "application/cloudevents+json");
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "'text':'a\\ud83d'",
+                "'data':1,'key':'\\udc00'",
+                "'data':1,'content_type':'\\ud83dx'",
+                "'data':1,'headers':{'\\ud83d':'b'}",
+                "'data':1,'headers':{'a':'\\ud83d'}",
+                "'data':1,'other_headers':[{'name':'a','value':'\\ud83d'}]"
+            })
+    void halfOfASurrogatePairIsRefusedWhereItWouldBeReplaced(String members) {
+        String type = "application/vnd.keptlog.events+json";
+        String body = "{'events':[{'data':'\\ud83d','key':'\\ufffd'},{%s}]}".replace('\'', '"');
+        assertThat(send("", type, body.replace("%s", members.replace('\'', '"')))
+                        .refused(400)
+                        .text())
+                .contains("events[1]", "surrogate");
+        send("", type, body.replace("%s", "\"text\":\"\\ud83d\\ude00\"")).expect(201);
+        assertThat(payloads()).containsExactly("\"\\ud83d\"", "😀");
+    }
+
+    @Test
+    void aKeyWithHalfOfASurrogatePairIsRefused() {
+        for (String type : List.of(Client.JSON, Client.NDJSON)) {
+            assertThat(send("?key_from=/k", type, "{\"k\":\"a\\ud83d\"}")
+                            .refused(400)
+                            .text())
+                    .contains("key_from", "surrogate");
+        }
+        send("?key_from=/k", Client.JSON, "{\"other\":\"\\ud83d\",\"k\":\"a\"}").expect(201);
+        assertThat(each(read(""), "key")).containsExactly("'a'");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1f8b0800, gzip", "28b52ffd, zstd", "fffe6100, UTF-16", "0000feff, UTF-32", "1f8b, ", "efbbbf61, "})
+    void linesAtIggysDoorThatAreNotTextAreStoredWithAWarning(String hex, String found) {
+        Reply reply = root.send(
+                        "POST", topic + "/messages", HexFormat.of().parseHex(hex), "Content-Type", Client.NDJSON)
+                .expect(201)
+                .has("/stored_lines", 1);
+        assertThat(reply.headers().allValues("Keptlog-Warning"))
+                .hasSize(found == null ? 0 : 1)
+                .allSatisfy(
+                        warning -> assertThat(warning).startsWith("not_text").contains(found));
     }
 
     @Test

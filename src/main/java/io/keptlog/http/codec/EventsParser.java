@@ -184,7 +184,7 @@ final class EventsParser {
     private void headers() {
         json.requireKind('{', "an object");
         for (boolean more = json.beginObject(); more; more = json.nextMember()) {
-            header(Arrays.copyOfRange(json.text(), json.textBase(), json.textEnd()), value());
+            header(text(), value());
         }
     }
 
@@ -266,6 +266,15 @@ final class EventsParser {
     private byte[] string() {
         json.requireKind('"', "a string");
         json.readString();
+        return text();
+    }
+
+    private byte[] text() {
+        if (json.textIsAltered()) {
+            throw place.refuse(
+                    ErrorCode.INVALID_COMMAND,
+                    "Has a surrogate without its other half, which is no Unicode character.");
+        }
         return Arrays.copyOfRange(json.text(), json.textBase(), json.textEnd());
     }
 

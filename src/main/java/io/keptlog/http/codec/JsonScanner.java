@@ -292,6 +292,11 @@ final class JsonScanner {
         return text;
     }
 
+    /** Whether U+FFFD stands in the text for half of a surrogate pair. Such a text must not be stored. */
+    boolean textIsAltered() {
+        return text != bytes && unescaped.altered;
+    }
+
     int textBase() {
         return textBase;
     }
@@ -361,6 +366,7 @@ final class JsonScanner {
 
         private byte[] resolved = EMPTY;
         private int length;
+        private boolean altered;
 
         byte[] bytes() {
             return resolved;
@@ -381,6 +387,7 @@ final class JsonScanner {
          */
         int read(byte[] bytes, int base, int stop, int end, JsonScanner scanner) {
             length = 0;
+            altered = false;
             int plain = base;
             int p = stop;
             while (bytes[p] != '"') {
@@ -450,6 +457,7 @@ final class JsonScanner {
                             at, "has a surrogate without its other half, which is no Unicode character");
                 }
                 codePoint = REPLACEMENT_CHARACTER;
+                altered = true;
             }
             putCodePoint(codePoint);
             return p;

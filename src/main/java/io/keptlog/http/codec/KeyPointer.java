@@ -22,8 +22,13 @@ public final class KeyPointer {
     /** @param index −1 if the name is not an index */
     private record Step(byte[] name, int index) {}
 
-    private record Found(byte @Nullable [] key, boolean isContainer) {
-        static final Found NOTHING = new Found(null, false);
+    /** @param problem why the value cannot be a key */
+    private record Found(byte @Nullable [] key, @Nullable String problem) {
+        static final Found NOTHING = new Found(null, null);
+        static final Found CONTAINER =
+                new Found(null, "'key_from' must lead to a string or a number, not to an object or an array.");
+        static final Found NOT_UNICODE = new Found(
+                null, "'key_from' leads to a surrogate without its other half, which is no Unicode character.");
     }
 
     /** @throws KeptlogException BAD_REQUEST */
@@ -43,15 +48,12 @@ public final class KeyPointer {
      * Reads the whole value that comes next.
      *
      * @return the text of the string, number or boolean at the pointer; null if there is none
-     * @throws KeptlogException INVALID_FORMAT; BAD_REQUEST: the pointer leads to an object or an array
+     * @throws KeptlogException INVALID_FORMAT; BAD_REQUEST: the pointer leads to an object, an array or a string that is not Unicode
      */
     byte @Nullable [] find(JsonScanner json) {
         Found found = find(json, 0);
-        if (found.isContainer) {
-            throw new KeptlogException(
-                    ErrorCode.BAD_REQUEST,
-                    "'key_from' must lead to a string or a number, not to an object or an array.",
-                    PARAMETER);
+        if (found.problem != null) {
+            throw new KeptlogException(ErrorCode.BAD_REQUEST, found.problem, PARAMETER);
         }
         return found.key;
     }
@@ -90,10 +92,12 @@ public final class KeyPointer {
         int start = json.position();
         json.skipValue();
         return switch (first) {
-            case '"' -> new Found(Arrays.copyOfRange(json.text(), json.textBase(), json.textEnd()), false);
+            case '"' -> json.textIsAltered()
+                    ? Found.NOT_UNICODE
+                    : new Found(Arrays.copyOfRange(json.text(), json.textBase(), json.textEnd()), null);
             case 'n' -> Found.NOTHING;
-            case '{', '[' -> new Found(null, true);
-            default -> new Found(Arrays.copyOfRange(json.body(), start, json.position()), false);
+            case '{', '[' -> Found.CONTAINER;
+            default -> new Found(Arrays.copyOfRange(json.body(), start, json.position()), null);
         };
     }
 }

@@ -24,6 +24,7 @@ final class LineReader {
     private final RandomIds randomIds;
     private final LongSupplier nowMicros;
     private final MessageIds id = new MessageIds();
+    private final byte[] head = new byte[Utf8Text.HEAD_BYTES];
     private long storedLines;
     private boolean lineOpen;
     private int lineLength;
@@ -51,6 +52,9 @@ final class LineReader {
         long received = 0;
         int count = read(in, buffer);
         while (count >= 0) {
+            if (received < head.length) {
+                lookAtHead(buffer, count, (int) received);
+            }
             received += count;
             originMicros = nowMicros.getAsLong();
             take(buffer, count);
@@ -68,6 +72,15 @@ final class LineReader {
         if (storedLines == 0) {
             throw new KeptlogException(
                     ErrorCode.INVALID_MESSAGES_COUNT, "The request body must contain at least one line.");
+        }
+    }
+
+    private void lookAtHead(byte[] buffer, int count, int before) {
+        int more = Math.min(count, head.length - before);
+        System.arraycopy(buffer, 0, head, before, more);
+        String format = before + more == head.length ? Utf8Text.otherFormat(head) : null;
+        if (format != null) {
+            sink.notText(format);
         }
     }
 

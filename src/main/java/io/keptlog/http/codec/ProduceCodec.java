@@ -204,6 +204,9 @@ public final class ProduceCodec {
          * @throws io.keptlog.domain.KeptlogException the batch was not stored, or the outcome is unknown; reading stops
          */
         void store(MessageBatch batch);
+
+        /** The body begins like gzip, UTF-16 or another such format. It is split all the same. */
+        default void notText(String format) {}
     }
 
     /**

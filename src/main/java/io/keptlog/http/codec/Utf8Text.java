@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
 /** Turns a body of text into UTF-8 while it is read, by its byte order mark or else by its charset. UTF-8 passes unchecked. */
 final class Utf8Text {
     static final int MARK_BYTES = 3;
+    static final int HEAD_BYTES = 4;
 
-    private static final int HEAD_BYTES = 4;
     private static final int GZIP_MAGIC = 0x1F8B08;
     private static final int ZSTD_MAGIC = 0x28B52FFD;
     private static final byte[] MARK = {(byte) 0xEF, (byte) 0xBB, (byte) 0xBF};
@@ -70,15 +70,28 @@ final class Utf8Text {
 
     /** Otherwise the pieces between its line feeds would become events. */
     private static void refuseCompressed(byte[] head) {
-        int magic = head.length == Integer.BYTES ? ByteBuffer.wrap(head).getInt() : 0;
-        if (magic >>> Byte.SIZE == GZIP_MAGIC || magic == ZSTD_MAGIC) {
-            String coding = magic == ZSTD_MAGIC ? "zstd" : "gzip";
+        String coding = compression(head);
+        if (coding != null) {
             throw new KeptlogException(
                     ErrorCode.INVALID_FORMAT,
                     "The body is " + coding + ", not text. Send it with Content-Encoding: " + coding
                             + ", or store it as one event with split=none.",
                     "content-encoding");
         }
+    }
+
+    private static @Nullable String compression(byte[] head) {
+        int magic = head.length == HEAD_BYTES ? ByteBuffer.wrap(head).getInt() : 0;
+        if (magic >>> Byte.SIZE == GZIP_MAGIC) {
+            return "gzip";
+        }
+        return magic == ZSTD_MAGIC ? "zstd" : null;
+    }
+
+    /** The compression or encoding that the first bytes of a body show, if a byte 10 in it need not be a line feed. */
+    static @Nullable String otherFormat(byte[] head) {
+        Charset marked = charset(head, head.length, null);
+        return marked.equals(UTF_8) ? compression(head) : marked.name();
     }
 
     /** @throws KeptlogException UNSUPPORTED_MEDIA_TYPE */
