@@ -42,6 +42,8 @@ public final class UsageSurvey {
     private static final int ASKED_ELSEWHERE_MAX = 200;
 
     private static final int ASKING_MAX_MILLIS = 1_000;
+    /** A partition gets its time of creation before it is stored and opened, so a round that begins a little later may not see it. */
+    private static final long CREATION_MAX_MICROS = 10_000_000;
 
     private final Catalog catalog;
     private final PartitionLogs logs;
@@ -55,7 +57,8 @@ public final class UsageSurvey {
     /** By incarnation, as of the previous round. */
     private Map<Long, Long> endOffsets = Map.of();
 
-    private long previousMicros;
+    /** The messages of a partition that was created since then have not been counted. */
+    private long newSinceMicros;
 
     public UsageSurvey(
             Catalog catalog, PartitionLogs logs, OffsetStore offsets, PartitionLags lags, InstantSource clock) {
@@ -64,7 +67,7 @@ public final class UsageSurvey {
         this.offsets = offsets;
         this.lags = lags;
         this.clock = clock;
-        this.previousMicros = Micros.now(clock);
+        this.newSinceMicros = Micros.now(clock);
     }
 
     /** A topic and its partitions on this server. */
@@ -111,7 +114,7 @@ public final class UsageSurvey {
                 .toList();
         var usage = new Usage(topics, consumers(shares));
         endOffsets = ends;
-        previousMicros = beganMicros;
+        newSinceMicros = Math.max(newSinceMicros, beganMicros - CREATION_MAX_MICROS);
         return usage;
     }
 
@@ -125,7 +128,7 @@ public final class UsageSurvey {
                 // An older partition that is new here came with its messages.
                 long before = endOffsets.getOrDefault(
                         partition.incarnation(),
-                        partition.createdAtMicros() >= previousMicros ? 0 : status.endOffset());
+                        partition.createdAtMicros() >= newSinceMicros ? 0 : status.endOffset());
                 sizeBytes += status.sizeBytes();
                 messages += status.messages();
                 appended += Math.max(0, status.endOffset() - before);

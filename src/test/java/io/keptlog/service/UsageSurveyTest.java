@@ -49,6 +49,20 @@ class UsageSurveyTest {
     }
 
     @Test
+    void aTopicThatWasBeingCreatedDuringARoundIsCountedFromItsFirstMessage() {
+        server.passes(Duration.ofSeconds(5));
+        assertThat(survey.count().topics()).isEmpty();
+        // Its time of creation is taken before it is stored.
+        server.passes(Duration.ofSeconds(-1));
+        server.aTopic(1, Map.of());
+        server.produce("a", "b");
+        server.passes(Duration.ofSeconds(6));
+
+        assertThat(survey.count().topics()).map(Usage.Topic::appended).containsExactly(2L);
+        assertThat(survey.count().topics()).map(Usage.Topic::appended).containsExactly(0L);
+    }
+
+    @Test
     void metersFollowATopicAndGoWithIt() {
         var registry = new SimpleMeterRegistry();
         var meters = new UsageMeters(registry);
