@@ -280,6 +280,11 @@ public final class IdempotencyKeys {
         return TimeUnit.MILLISECONDS.toMicros(droppedMillis);
     }
 
+    /** False until the first key is stored. */
+    synchronized boolean hasWindow() {
+        return windowSeconds > 0;
+    }
+
     /** How far back all keys are known: the window, or less. */
     synchronized long reachMillis(long nowMillis) {
         return Math.clamp(nowMillis - droppedMillis, 0, windowMillis());

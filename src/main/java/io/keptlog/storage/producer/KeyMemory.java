@@ -46,7 +46,10 @@ public final class KeyMemory {
 
     /** The shortest reach of any partition that has keys. */
     public OptionalLong shortestReachMillis(long nowMillis) {
-        return holders.stream().mapToLong(keys -> keys.reachMillis(nowMillis)).min();
+        return holders.stream()
+                .filter(IdempotencyKeys::hasWindow)
+                .mapToLong(keys -> keys.reachMillis(nowMillis))
+                .min();
     }
 
     void changed(IdempotencyKeys holder, long bytesBefore, long bytesNow) {

@@ -145,6 +145,14 @@ class IdempotencyKeysTest {
     }
 
     @Test
+    void aPartitionThatWasOnlyLookedIntoDoesNotShortenTheReach() {
+        var memory = new KeyMemory(1 << 20);
+        add(opened(memory), 0, 0, 0);
+        var unused = opened(memory).decide(key(1), true, START_MILLIS * 1_000);
+        assertThat(memory.shortestReachMillis(START_MILLIS)).hasValue(WINDOW_SECONDS * 1_000L);
+    }
+
+    @Test
     void expiredKeysOfAnIdlePartitionMakeRoomFirst() {
         var memory = new KeyMemory(1 << 20);
         for (int round = 0; round < 3; round++) {
