@@ -3,6 +3,7 @@
 <!-- The beginning of a stack trace only: tests that break disks thousands of times would print a million lines of them. -->
 <configuration>
   <appender name="CONSOLE" class="ch.qos.logback.core.ConsoleAppender">
+    <filter class="io.keptlog.system.harness.CommandOutput$KeepLogsOut"/>
     <encoder>
       <pattern>%d{HH:mm:ss.SSS} %5level [%15.15thread] %-40.40logger{39} : %msg%n%ex{3}</pattern>
     </encoder>

@@ -3,6 +3,7 @@ package io.keptlog.cli;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.keptlog.system.harness.CommandOutput;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
@@ -21,7 +22,7 @@ record CommandRun(int exitCode, String out, String err) {
         var out = new ByteArrayOutputStream();
         var err = new ByteArrayOutputStream();
         System.setIn(new ByteArrayInputStream(input));
-        System.setOut(new PrintStream(out, true, UTF_8));
+        System.setOut(new CommandOutput(out));
         System.setErr(new PrintStream(err, true, UTF_8));
         try {
             int exitCode = Commands.run(command.split(" ")).orElseThrow();

@@ -26,10 +26,6 @@ record CommandUser(Client root, String connection) {
 
     CommandRun run(String command, byte[] input) {
         String[] parts = command.split(" -- ", 2);
-        CommandRun run =
-                CommandRun.of(parts[0] + " " + connection + (parts.length == 1 ? "" : " -- " + parts[1]), input);
-        // The server logs to the same standard output.
-        return new CommandRun(
-                run.exitCode(), run.out().replaceAll("(?m)^\\d\\d:\\d\\d:\\d\\d\\.\\d+ .*\n", ""), run.err());
+        return CommandRun.of(parts[0] + " " + connection + (parts.length == 1 ? "" : " -- " + parts[1]), input);
     }
 }

@@ -16,6 +16,7 @@ import io.keptlog.cli.offline.RepairCommand;
 import io.keptlog.cli.offline.VerifyCommand;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.Time;
+import io.keptlog.system.harness.CommandOutput;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -63,7 +64,7 @@ class CommandsTest {
         }
         PrintStream before = System.out;
         var caught = new ByteArrayOutputStream();
-        System.setOut(new PrintStream(caught, true, StandardCharsets.UTF_8));
+        System.setOut(new CommandOutput(caught));
         try {
             assertThat(Commands.run("--version")).hasValue(0);
             assertThat(Commands.run("topic", "list", "--version")).hasValue(0);
@@ -133,7 +134,7 @@ class CommandsTest {
         String file = Files.writeString(directory.resolve("result"), result).toString();
         PrintStream before = System.out;
         var caught = new ByteArrayOutputStream();
-        System.setOut(new PrintStream(caught, true, StandardCharsets.UTF_8));
+        System.setOut(new CommandOutput(caught));
         try {
             assertThat(Commands.run("bench", "-o", "json", "compare", file, file))
                     .hasValue(0);
@@ -310,7 +311,7 @@ class CommandsTest {
         PrintStream out = System.out;
         PrintStream err = System.err;
         var printed = new ByteArrayOutputStream();
-        System.setOut(new PrintStream(printed, true, StandardCharsets.UTF_8));
+        System.setOut(new CommandOutput(printed));
         System.setErr(System.out);
         try {
             assertThat(Commands.run(arguments.toArray(String[]::new))).isPresent();

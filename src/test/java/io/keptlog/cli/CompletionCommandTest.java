@@ -4,6 +4,7 @@ package io.keptlog.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpServer;
+import io.keptlog.system.harness.CommandOutput;
 import io.keptlog.system.harness.Shell;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -29,7 +30,7 @@ class CompletionCommandTest {
     private static List<String> printed(List<String> arguments) {
         PrintStream before = System.out;
         var caught = new ByteArrayOutputStream();
-        System.setOut(new PrintStream(caught, true, StandardCharsets.UTF_8));
+        System.setOut(new CommandOutput(caught));
         try {
             assertThat(Commands.run(arguments.toArray(String[]::new))).hasValue(0);
         } finally {

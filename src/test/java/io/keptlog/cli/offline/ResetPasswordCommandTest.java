@@ -14,6 +14,7 @@ import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.journal.FileCatalog;
 import io.keptlog.storage.journal.FileRecoveryReports;
 import io.keptlog.storage.journal.Journal.JournalEnvironment;
+import io.keptlog.system.harness.CommandOutput;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
@@ -66,7 +67,7 @@ class ResetPasswordCommandTest {
         PrintStream out = System.out;
         PrintStream err = System.err;
         var printed = new ByteArrayOutputStream();
-        try (var stream = new PrintStream(printed, true, StandardCharsets.UTF_8)) {
+        try (var stream = new CommandOutput(printed)) {
             System.setIn(new ByteArrayInputStream(input.getBytes(StandardCharsets.UTF_8)));
             System.setOut(stream);
             System.setErr(stream);
