@@ -222,7 +222,7 @@ class OpenApiConfiguration {
     // Errors
 
     /**
-     * The error statuses of an operation. Errors that happen before an operation is selected (405, 414, 431) and defects of the server are
+     * The error statuses of an operation. Errors that happen before an operation is selected (such as 405) and defects of the server are
      * left out.
      */
     private static Set<Integer> errors(HttpMethod method, String path, Operation operation) {
