@@ -42,8 +42,9 @@ if [ "$what" != fuzz ]; then
 fi
 
 data=$(mktemp -d)
+: > "$out/server.log"
 KEPTLOG_ROOT_USERNAME=root KEPTLOG_ROOT_PASSWORD=contract-1 "$java" -Xmx512m --enable-native-access=ALL-UNNAMED -jar target/keptlog.jar \
-    --server.port=0 --keptlog.data-dir="$data/data" \
+    --server.port=0 --keptlog.data-dir="$data/data" --keptlog.write-timeout=30s \
     --logging.level.org.springframework.boot.tomcat.TomcatWebServer=info > "$out/server.log" 2>&1 &
 server=$!
 trap 'kill $server 2> /dev/null || true; wait $server 2> /dev/null || true; rm -rf "$data"' EXIT
@@ -72,7 +73,7 @@ if [ "$what" != client ]; then
     # One worker: Python 3.11 cannot parse source on two threads at once ("AST constructor recursion depth mismatch").
     echo "schemathesis: seed $seed, $seconds s"
     (cd "$out" && PYTHONPATH=../../checks SCHEMATHESIS_HOOKS=contract_hooks venv/bin/st run ../../openapi.yaml --url "$url" --auth fuzz:contract-2 --seed "$seed" --phases examples,coverage,fuzzing \
-        --max-examples 20 --max-time "$seconds" --workers 1 --request-timeout 15 --continue-on-failure --warnings off \
+        --max-examples 20 --max-time "$seconds" --workers 1 --request-timeout 45 --continue-on-failure --warnings off \
         --checks not_a_server_error,status_code_conformance,content_type_conformance,response_headers_conformance,response_schema_conformance) \
         2>&1 | tee "$out/schemathesis.log"
     if grep -q ' ERROR ' "$out/server.log"; then

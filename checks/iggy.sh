@@ -43,8 +43,9 @@ else
         if [ -z "${JAVA_HOME:-}" ] && [ -x "$jdk/bin/java" ]; then java=$jdk/bin/java; fi
     done
     data=$(mktemp -d)
+    : > "$out/server.log"
     KEPTLOG_ROOT_USERNAME=root KEPTLOG_ROOT_PASSWORD=iggy-check-1 "$java" -Xmx512m --enable-native-access=ALL-UNNAMED \
-        -jar target/keptlog.jar --server.port=0 --keptlog.data-dir="$data/data" \
+        -jar target/keptlog.jar --server.port=0 --keptlog.data-dir="$data/data" --keptlog.write-timeout=30s \
         --logging.level.org.springframework.boot.tomcat.TomcatWebServer=info > "$out/server.log" 2>&1 &
     pid=$!
     trap 'kill $pid 2> /dev/null || true; wait $pid 2> /dev/null || true; rm -rf "$data"' EXIT

@@ -183,9 +183,16 @@ def order_through(name: str, project: Path, urls: list[str], failure: Callable[[
     print(f"{name}: {len(everything)} orders accepted, stored once and shipped; {len(shipped) - len(everything)} were delivered again.", flush=True)
 
 
+def free_port() -> int:
+    """One that the system gives to nobody else while the server is down."""
+    for port in range(31_000, 32_768):
+        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
+            return port
+    raise OSError("No port from 31000 to 32767 is free.")
+
+
 def kill_the_server(project: Path) -> None:
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        port = free.getsockname()[1]
+    port = free_port()
     url = f"http://127.0.0.1:{port}"
     with contextlib.ExitStack() as running:
         def start(log: str) -> Program:

@@ -94,7 +94,10 @@ class ArchiverTest {
                 assertThat(archiver.await(spec.ref(), 99, archived, archived + 1, Deadline.in(PATIENCE)))
                         .as("the offsets of the hole, used again after a purge")
                         .isTrue();
-                machine.append(0, 1);
+                // Otherwise the last commit might still be writing when the directory is deleted.
+                long last = machine.log(0).status().endOffset();
+                assertThat(archiver.await(spec.ref(), 99, last - 1, last, Deadline.in(PATIENCE)))
+                        .isTrue();
             }
         }
     }

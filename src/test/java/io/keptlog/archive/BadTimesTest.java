@@ -129,14 +129,17 @@ class BadTimesTest {
         machine.append(0, 20);
         machine.now.set(Instant.now().plus(Duration.ofHours(1)));
         long behind = machine.log(0).status().endOffset() - before;
-        Await.until(
-                "the lag is shown",
-                PATIENCE,
-                () -> archiver.status().isStuck() && archiver.status().behind().messages() == behind);
+        String cause = status == 0 ? "The archive cannot" : status + " " + code;
+        // If the clock has jumped during an upload, the first problem is only that it makes no progress.
+        Await.until("the lag and its cause are shown", PATIENCE, () -> {
+            ArchiveStatus now = archiver.status();
+            return now.isStuck()
+                    && now.behind().messages() == behind
+                    && now.problems().getFirst().contains(cause);
+        });
         ArchiveStatus shown = archiver.status();
         assertThat(shown.behind().ageMillis())
                 .isGreaterThanOrEqualTo(Duration.ofHours(1).toMillis());
-        assertThat(shown.problems().getFirst()).contains(status == 0 ? "The archive cannot" : status + " " + code);
         assertThat(archiver.deletableEnd(machine.log(0).spec()))
                 .isEqualTo(archivedEnd())
                 .isEqualTo(before);

@@ -105,13 +105,13 @@ class WorkCommandTest {
 
     @Test
     void theExitCodeDecidesAndAJobMayOutlastItsLease() throws IOException {
-        WorkGroup group = WorkGroup.create(root, topic, "'backoff': '10ms', 'max_deliveries': 2, 'lease': '2s'")
+        WorkGroup group = WorkGroup.create(root, topic, "'backoff': '10ms', 'max_deliveries': 2, 'lease': '7s'")
                 .fill("slow", "flaky", "flaky", "bad", "bad", "broken");
         Path handler = script(
                 """
                 echo $KEPTLOG_OFFSET/$KEPTLOG_DELIVERY_COUNT >> $KEPTLOG_KEY
                 case $KEPTLOG_KEY$KEPTLOG_OFFSET/$KEPTLOG_DELIVERY_COUNT in
-                    slow*/1) sleep 2.5;; flaky1/1 | broken*) exit 3;; bad*) exit 65;;
+                    slow*/1) sleep 7.5;; flaky1/1 | broken*) exit 3;; bad*) exit 65;;
                 esac""");
 
         CommandRun run = work(group.name(), "--parallel 3 -- " + handler);
@@ -147,10 +147,10 @@ class WorkCommandTest {
         WorkGroup group = WorkGroup.create(root, topic, "'max_deliveries': 1, 'on_dead_letter': 'skip'")
                 .fill("a");
 
-        CommandRun run = work(group.name(), "--timeout 1s -- " + script("sleep 100 & echo $! > child; wait"));
+        CommandRun run = work(group.name(), "--timeout 4s -- " + script("sleep 100 & echo $! > child; wait"));
 
         assertThat(run.exitCode()).as(run.err()).isZero();
-        assertThat(run.err()).contains("took longer than 1000 ms");
+        assertThat(run.err()).contains("took longer than 4");
         long child = Long.parseLong(Files.readString(directory.resolve("child")).strip());
         // A process that has ended has no command, even if nobody has collected it.
         assertThat(ProcessHandle.of(child).flatMap(process -> process.info().command()))

@@ -309,6 +309,10 @@ class ClientProducerTest extends ClientFixture {
         client.admin().ping();
         Producer producer =
                 client.newProducer().bufferBytes(500).maxBlock(Duration.ZERO).build();
+        // Each attempt to look the topic up is short, because nothing may block. This message is never sent.
+        until(() -> producer.send(stream, TOPIC, Message.of(new byte[1_000])).exceptionNow()
+                        instanceof SendException refusal
+                && refusal.code().equals("buffer_full"));
         var underWay = sendHeld(producer);
         var waiting = send(producer, "b");
         assertFails(send(producer, "c"), SendException.Outcome.NOT_STORED, "buffer_full");

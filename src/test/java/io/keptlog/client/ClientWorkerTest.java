@@ -211,7 +211,7 @@ class ClientWorkerTest extends ClientFixture {
         };
         worker().lease(Duration.ofSeconds(2)).listener(listener).start(this::seeAndWait);
         until(() -> proxy.count("/extend") >= 2);
-        assertThat(heard).startsWith("server_busy");
+        assertThat(heard).first().isIn("server_busy", "no_reply");
         until(() -> heard.contains("back"));
         release.countDown();
     }

@@ -42,6 +42,7 @@ final class ClaimsThroughTwoBrokers {
         other.post("/reset", "{'to': 'first'}").expect(204);
         one.claim("partition_id=0").has("/events/0/text", "a");
         other.set("'paused': true").expect(204);
+        await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> one.get().has("/paused", true));
         one.claim("").expect(204);
     }
 

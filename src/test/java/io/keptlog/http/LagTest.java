@@ -89,8 +89,10 @@ class LagTest {
         group.get().has("/holds_back_retention", true);
 
         group.say(group.claim("max_messages=2"), "ack", "").expect(200);
-        retention.round();
-        root.get(topic).has("/messages_count", 0);
+        await().atMost(SOON).untilAsserted(() -> {
+            retention.round();
+            root.get(topic).has("/messages_count", 0);
+        });
         group.get().has("/holds_back_retention", false);
     }
 

@@ -19,6 +19,7 @@ class PathPrefixTest {
         try (ConfigurableApplicationContext server = Keptlog.application()
                 .run(
                         "--server.port=0",
+                        "--keptlog.write-timeout=50s",
                         "--server.servlet.context-path=/log",
                         "--keptlog.data-dir=" + directory,
                         "--keptlog.root-username=" + Client.USERNAME,

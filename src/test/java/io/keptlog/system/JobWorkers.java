@@ -190,7 +190,9 @@ final class JobWorkers implements AutoCloseable {
         Await.until("no lag in " + topic, Duration.ofMinutes(20), () -> {
             acknowledged();
             Reply group = anyServer.get().get(topic + "/consumer-groups/billing");
-            return group.status() == 200 && group.json().path("lag_messages").asLong(-1) == 0;
+            return group.status() == 200
+                    && group.json().path("complete").asBoolean()
+                    && group.json().path("lag_messages").asLong(-1) == 0;
         });
         close();
         Set<Integer> dead = anyServer.get().readAll(deadTopic, 0).stream()

@@ -3,6 +3,7 @@ package io.keptlog.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.cluster.dev.FreePorts;
 import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.ServerProcess;
@@ -40,8 +41,8 @@ class WorkCommandIT {
     @Test
     void everyJobIsDoneInTheOrderOfItsKeyWhateverIsKilled() throws Exception {
         Path data = directory.resolve("data");
-        try (ServerProcess first = ServerProcess.start(data)) {
-            int port = first.port();
+        int port = FreePorts.next();
+        try (ServerProcess first = ServerProcess.start(data, "--server.port=" + port)) {
             first.client().createStream("shop");
             first.client().createTopic("shop", "orders", 1, "replicated");
             WorkGroup group = WorkGroup.create(
@@ -52,7 +53,7 @@ class WorkCommandIT {
                 runUpTo(12);
                 killed.kill();
             }
-            try (ServerProcess worker = worker(group, port)) {
+            try (ServerProcess worker = worker(group, port, "--lease", "10s")) {
                 runUpTo(24);
                 first.kill();
                 Files.writeString(directory.resolve("gate"), "36");

@@ -75,7 +75,8 @@ class SwaggerUiIT extends ConsoleFixture {
     private static String open(String operation) {
         String block = ".opblock[id$='-" + operation + "']";
         browser.click(block + " .opblock-summary-control");
-        browser.find(block + " button.execute");
+        // The button is there before the parameters have their examples.
+        browser.find(block + " .parameters-container");
         return block;
     }
 
