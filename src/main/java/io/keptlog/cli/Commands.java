@@ -85,7 +85,7 @@ public final class Commands {
         COMMANDS.put("recovery", RecoveryCommand.class);
         COMMANDS.put("profile", ProfileCommand.class);
         COMMANDS.put("completion", CompletionCommand.class);
-        COMMANDS.put("complete", CompletionCommand.Complete.class);
+        COMMANDS.put("complete", CompleteCommand.class);
         COMMANDS.put("generate-completion", CompletionCommand.Generate.class);
         COMMANDS.put("health", HealthCommand.class);
         COMMANDS.put("verify", VerifyCommand.class);

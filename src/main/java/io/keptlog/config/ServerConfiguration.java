@@ -9,7 +9,6 @@ import io.keptlog.access.RootUser;
 import io.keptlog.access.Sessions;
 import io.keptlog.config.ServerConfiguration.EdgeAndUsers;
 import io.keptlog.config.ServerLifecycle.LiveReadersLifecycle;
-import io.keptlog.config.SnapshotParts.RecentLog;
 import io.keptlog.domain.DiskProbeResult;
 import io.keptlog.domain.DiskProbeResult.SyncLatency;
 import io.keptlog.domain.ErrorCode;

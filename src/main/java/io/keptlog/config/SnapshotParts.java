@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.config;
 
-import ch.qos.logback.classic.LoggerContext;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.classic.spi.ThrowableProxyUtil;
-import ch.qos.logback.core.AppenderBase;
 import com.sun.management.HotSpotDiagnosticMXBean;
-import io.keptlog.access.RootUser;
 import io.keptlog.service.RecoveryService;
 import io.keptlog.service.SnapshotService.Content;
 import io.keptlog.service.SnapshotService.Part;
@@ -24,7 +19,6 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
@@ -32,7 +26,6 @@ import java.util.Locale;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.slf4j.LoggerFactory;
 import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.EnumerablePropertySource;
 import org.springframework.core.env.PropertySource;
@@ -42,10 +35,6 @@ import org.springframework.core.env.PropertySource;
  * without their content, and processes without their arguments.
  */
 final class SnapshotParts {
-    /** Log lines kept for diagnostic snapshots ... */
-    private static final int LOG_LINES_KEPT_MAX = 2_000;
-    /** ... and characters of each: at most 8 MB of heap, usually far less. */
-    private static final int LOG_LINE_KEPT_CHARS = 4_000;
     /** Files that a diagnostic snapshot lists: about 10 MB of text. */
     private static final int SNAPSHOT_FILES_MAX = 100_000;
 
@@ -183,62 +172,6 @@ final class SnapshotParts {
     private static void memory(Writer out) throws IOException {
         for (MemoryPoolMXBean pool : ManagementFactory.getMemoryPoolMXBeans()) {
             out.append(pool.getName() + ": " + pool.getUsage() + "\n");
-        }
-    }
-
-    /**
-     * Keeps the newest lines of the log in memory for support snapshots, because the server logs only to its console. Lines with a generated
-     * password ({@link RootUser#SECRET}) are left out. Thread-safe; the number of lines and their length are limited.
-     */
-    static final class RecentLog extends AppenderBase<ILoggingEvent> implements AutoCloseable {
-        private final ArrayDeque<String> lines = new ArrayDeque<>();
-
-        static RecentLog attach() {
-            var log = new RecentLog();
-            if (LoggerFactory.getILoggerFactory() instanceof LoggerContext context) {
-                log.setContext(context);
-                log.setName("recent-log");
-                log.start();
-                context.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME).addAppender(log);
-            }
-            return log;
-        }
-
-        @Override
-        protected void append(ILoggingEvent event) {
-            if (event.getMarkerList() != null && event.getMarkerList().contains(RootUser.SECRET)) {
-                return;
-            }
-            String line = event.getInstant() + " " + event.getLevel() + " [" + event.getThreadName() + "] "
-                    + event.getLoggerName() + ": " + event.getFormattedMessage();
-            if (event.getThrowableProxy() != null) {
-                line += "\n" + ThrowableProxyUtil.asString(event.getThrowableProxy());
-            }
-            synchronized (lines) {
-                lines.addLast(line.substring(0, Math.min(line.length(), LOG_LINE_KEPT_CHARS)));
-                if (lines.size() > LOG_LINES_KEPT_MAX) {
-                    lines.removeFirst();
-                }
-            }
-        }
-
-        /** Writes the oldest line first. */
-        void write(Writer out) throws IOException {
-            List<String> now;
-            synchronized (lines) {
-                now = List.copyOf(lines);
-            }
-            for (String line : now) {
-                out.append(line).append('\n');
-            }
-        }
-
-        @Override
-        public void close() {
-            if (LoggerFactory.getILoggerFactory() instanceof LoggerContext context) {
-                context.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME).detachAppender(this);
-            }
-            stop();
         }
     }
 }

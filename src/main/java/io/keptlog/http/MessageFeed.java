@@ -3,7 +3,7 @@ package io.keptlog.http;
 
 import io.keptlog.domain.message.Slice;
 import io.keptlog.http.codec.PollWriter;
-import io.keptlog.service.LiveReaders.LiveCursor;
+import io.keptlog.service.LiveCursor;
 import io.keptlog.service.PollService.PollStart;
 import io.keptlog.service.PollService.Polled;
 import java.io.IOException;

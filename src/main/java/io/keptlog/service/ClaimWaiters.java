@@ -99,7 +99,7 @@ final class ClaimWaiters {
             Consumer<Runnable> around,
             IntFunction<Attempt> attempt) {
         var waiter = new Waiter(partitionId);
-        try (LiveReaders.Admission admitted = liveReaders.admit(userId, waiter.wakes::release)) {
+        try (LiveReader admitted = liveReaders.admit(userId, waiter.wakes::release)) {
             Attempt result = Attempt.EMPTY;
             while (result != Attempt.CLAIMED && !deadline.passed() && !admitted.isStopping()) {
                 join(group, waiter);

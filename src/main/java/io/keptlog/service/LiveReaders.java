@@ -4,23 +4,18 @@ package io.keptlog.service;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionContext;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.service.PollService.PollRequest;
 import io.keptlog.service.PollService.PollStart;
 import io.keptlog.service.PollService.Polled;
-import io.keptlog.storage.PartitionLog;
-import io.keptlog.storage.TailWatch;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Readers that wait for new messages: long polls and event streams. Limits their number, and wakes them when the server stops. Thread-safe. A
@@ -64,8 +59,12 @@ public final class LiveReaders {
         return KeptlogException.retryable(ErrorCode.SHUTTING_DOWN, "The server is shutting down.", 1);
     }
 
-    /** Admits a reader, which the caller must close. */
-    private LiveReader begin(int userId) {
+    /**
+     * Admits a reader, which the caller must close.
+     *
+     * @param wake runs when the server stops; a reader that waits in its own way checks {@link LiveReader#isStopping} before each wait
+     */
+    LiveReader admit(int userId, Runnable wake) {
         if (readers.incrementAndGet() > readersMax) {
             readers.decrementAndGet();
             throw KeptlogException.retryable(
@@ -78,38 +77,17 @@ public final class LiveReaders {
                     "Too many clients of this user are waiting for messages.",
                     RETRY_SECONDS);
         }
-        var reader = new LiveReader(userId);
+        var reader = new LiveReader(() -> stopping, wake, closed -> {
+            if (waiting.remove(closed)) {
+                left(userId);
+            }
+        });
         waiting.add(reader);
         if (stopping) {
             reader.close();
             throw stopped();
         }
         return reader;
-    }
-
-    /** The place of a reader that waits in its own way. */
-    final class Admission implements AutoCloseable {
-        private final LiveReader reader;
-
-        private Admission(LiveReader reader) {
-            this.reader = reader;
-        }
-
-        boolean isStopping() {
-            return stopping;
-        }
-
-        @Override
-        public void close() {
-            reader.close();
-        }
-    }
-
-    /** @param wake runs when the server stops; check {@link Admission#isStopping} before each wait */
-    Admission admit(int userId, Runnable wake) {
-        LiveReader reader = begin(userId);
-        reader.alsoWake = wake;
-        return new Admission(reader);
     }
 
     private void left(int userId) {
@@ -132,7 +110,7 @@ public final class LiveReaders {
         }
         first.close();
         var deadline = Deadline.in(wait);
-        try (LiveReader reader = begin(userId)) {
+        try (LiveReader reader = admit(userId, () -> {})) {
             while (true) {
                 // Look the log up each time: a purge starts a new incarnation of the partition.
                 PollService.Place place = polls.place(request);
@@ -162,17 +140,13 @@ public final class LiveReaders {
                 .waitingFor(request.minCount(), request.maxBytes());
     }
 
-    private static boolean hasNews(Polled polled) {
-        return polled.slice().count() > 0 || polled.gap() != null;
-    }
-
     /**
      * Opens an event stream's cursor at the request's start. It stays with the partition's current incarnation.
      *
      * @throws KeptlogException what a poll throws before it reads, and why a reader is refused
      */
     public LiveCursor open(PollRequest request, int userId) {
-        LiveReader reader = begin(userId);
+        LiveReader reader = admit(userId, () -> {});
         boolean opened = false;
         try {
             PollService.Place place = polls.place(request);
@@ -180,169 +154,14 @@ public final class LiveReaders {
             long start = polls.startOffset(request, place);
             Gap lost = polls.takenBack(request, place, start);
 
-            var cursor = new LiveCursor(reader, request, place, lost == null ? start : lost.fromOffset(), lost);
+            var cursor = new LiveCursor(
+                    polls, openLogs, reader, request, place, lost == null ? start : lost.fromOffset(), lost);
             opened = true;
             return cursor;
         } finally {
             if (!opened) {
                 reader.close();
             }
-        }
-    }
-
-    /**
-     * One reader. It watches one log at a time and sleeps until that log changes, the server stops, or another thread wakes it. Only the
-     * reading thread may use it, except for {@link #wake}.
-     */
-    private final class LiveReader implements AutoCloseable {
-        private final int userId;
-        private final Runnable wake = this::wake;
-        private final Semaphore wakes = new Semaphore(0);
-        private @Nullable TailWatch watch;
-        private volatile Runnable alsoWake = () -> {};
-
-        LiveReader(int userId) {
-            this.userId = userId;
-        }
-
-        void watch(PartitionLog log, PollRequest request) {
-            TailWatch wanted = log.watch(request.visibility());
-            if (wanted != watch) {
-                unwatch();
-                watch = wanted;
-                wanted.add(wake);
-            }
-        }
-
-        /** Call this before the last read that precedes a sleep: every later change of the log ends that sleep. */
-        void arm() {
-            if (watch != null) {
-                watch.arm();
-            }
-        }
-
-        /** Returns at once if the reader was woken since the last sleep. */
-        void sleep(long nanos) {
-            Deadline.inNanos(nanos).tryAcquire(wakes);
-            wakes.drainPermits();
-        }
-
-        void wake() {
-            wakes.release();
-            alsoWake.run();
-        }
-
-        private void unwatch() {
-            if (watch != null) {
-                watch.remove(wake);
-                watch = null;
-            }
-        }
-
-        @Override
-        public void close() {
-            unwatch();
-            if (waiting.remove(this)) {
-                left(userId);
-            }
-        }
-    }
-
-    /**
-     * The position of one event stream in one incarnation of a partition. For one thread, except for {@link #wake}. Holds no memory of the log
-     * while there is nothing to read.
-     */
-    public final class LiveCursor implements AutoCloseable {
-        private final LiveReader reader;
-        private final PollRequest request;
-        private PollService.Place place;
-        private long nextOffset;
-        private @Nullable Gap lost;
-        /** Until a message is as late as the start's timestamp, that message's offset is not known. */
-        private boolean awaitsTime;
-
-        private LiveCursor(
-                LiveReader reader, PollRequest request, PollService.Place place, long nextOffset, @Nullable Gap lost) {
-            this.reader = reader;
-            this.request = request;
-            this.place = place;
-            this.nextOffset = nextOffset;
-            this.lost = lost;
-            this.awaitsTime = request.start().kind() == PollStart.Kind.TIMESTAMP;
-        }
-
-        /**
-         * The next messages, which the caller must close. If there are none, the next change of the log ends the next {@link #sleep}.
-         *
-         * @throws KeptlogException what a poll throws; PARTITION_NOT_FOUND when this incarnation was deleted or purged
-         */
-        public Polled next() {
-            place = new PollService.Place(place.topic(), place.partition(), currentLog());
-            reader.watch(place.log(), request);
-            Polled polled = poll();
-            if (!hasNews(polled)) {
-                polled.close();
-                reader.arm();
-                polled = poll();
-            }
-            Gap gap = polled.gap();
-            awaitsTime &= !hasNews(polled);
-            // Continue behind a gap even if no message is left there.
-            nextOffset = Math.max(
-                    gap == null ? nextOffset : gap.toOffset(), polled.slice().nextOffset());
-            if (lost != null) {
-                // Report what recovery removed once, together with the messages that have these offsets now.
-                Gap all = gap == null
-                        ? lost
-                        : new Gap(lost.fromOffset(), Math.max(lost.toOffset(), gap.toOffset()), lost.reason());
-                polled = polled.with(polled.slice(), all);
-                lost = null;
-            }
-            return polled;
-        }
-
-        private PartitionLog currentLog() {
-            PartitionLog log = openLogs.findNow(place.partition());
-            if (log == null) {
-                throw new KeptlogException(
-                        ErrorCode.PARTITION_NOT_FOUND,
-                        "Partition " + place.partition().ref() + " was deleted or purged.",
-                        "partition_id");
-            }
-            return log;
-        }
-
-        private Polled poll() {
-            return polls.poll(
-                    request.from(position(), Limits.LIVE_BATCH_MESSAGES, Limits.LIVE_BATCH_BYTES, PollRequest.NO_EPOCH),
-                    place);
-        }
-
-        /** Where the next read starts: an offset, or still the timestamp. */
-        public PollStart position() {
-            return awaitsTime ? request.start() : new PollStart(PollStart.Kind.OFFSET, nextOffset);
-        }
-
-        public long nextOffset() {
-            return nextOffset;
-        }
-
-        /** Sleeps until there may be more to read, at most this long. */
-        public void sleep(long nanos) {
-            reader.sleep(nanos);
-        }
-
-        public void wake() {
-            reader.wake();
-        }
-
-        public boolean isStopping() {
-            return stopping;
-        }
-
-        @Override
-        public void close() {
-            reader.close();
         }
     }
 }

@@ -6,7 +6,6 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.service.TopicOption.OptionKind;
 import io.keptlog.service.TopicOption.OptionSpec;
-import io.keptlog.service.TopicOption.OptionsBlock;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

@@ -3,7 +3,6 @@ package io.keptlog.service;
 
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.service.LiveReaders.Admission;
 import io.keptlog.storage.TailWatch;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -21,7 +20,7 @@ final class TopicWatch implements AutoCloseable {
     private static final int PARTITIONS_PER_READER = 64;
 
     private final Semaphore wakes = new Semaphore(0);
-    private final List<Admission> admitted = new ArrayList<>();
+    private final List<LiveReader> admitted = new ArrayList<>();
     private final Map<Integer, Watched> watched = new HashMap<>();
 
     private final class Watched implements Runnable {
@@ -47,7 +46,7 @@ final class TopicWatch implements AutoCloseable {
                 admitted.add(readers.admit(userId, this::wake));
             } while (admitted.size() * PARTITIONS_PER_READER < partitions);
         } catch (KeptlogException e) {
-            admitted.forEach(Admission::close);
+            admitted.forEach(LiveReader::close);
             throw e;
         }
     }
@@ -103,6 +102,6 @@ final class TopicWatch implements AutoCloseable {
     @Override
     public void close() {
         forget();
-        admitted.forEach(Admission::close);
+        admitted.forEach(LiveReader::close);
     }
 }

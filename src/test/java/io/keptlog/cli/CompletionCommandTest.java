@@ -112,7 +112,7 @@ class CompletionCommandTest {
 
     @Test
     void filesAreOfferedOnlyWhereAFileIsExpected() {
-        int file = CompletionCommand.Complete.FILE_EXPECTED;
+        int file = CompleteCommand.FILE_EXPECTED;
         assertThat(Commands.run("complete", "--", "tail", "--token-file=la")).hasValue(file);
         assertThat(Commands.run("complete", "--", "produce", "s", "t", "a", "")).hasValue(file);
         assertThat(Commands.run("complete", "--", "verify", "--data-dir", "")).hasValue(file);
