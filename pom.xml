@@ -441,6 +441,8 @@
             </goals>
             <configuration>
               <version>[25,)</version>
+              <!-- Also when Maven itself runs on Java 25: without a toolchain, `java` and `jlink` would be those of the path. -->
+              <useJdk>Never</useJdk>
             </configuration>
           </execution>
         </executions>
