@@ -137,7 +137,8 @@ def start_bookie(machine):
 
 def shell(machine, *command):
     environment = {"BOOKIE_CONF": bookie_conf(machine), "JAVA_HOME": str(Path(JAVA).parent.parent)}
-    subprocess.run(**machine.command(BOOKKEEPER, "shell", *command, **environment), check=True, capture_output=True, timeout=300)
+    done = subprocess.run(**machine.command(BOOKKEEPER, "shell", *command, **environment), capture_output=True, text=True, timeout=300)
+    assert done.returncode == 0, (done.stdout + done.stderr)[-4000:]
 
 
 def start_broker(machine, jar=ROOT / "target/keptlog.jar"):
@@ -332,6 +333,7 @@ def follow():
         shutil.rmtree(bookies[1].disk / "journal")
         start_bookie(bookies[1])
         assert bookies[1].process.wait(60) != 0, "a bookie without its journal must not start"
+        until("it is away", lambda: all(one["status"] == "away" for one in call("/bookies") if one["id"] == "bookie-2:3181"))
         shell(bookies[4], "decommissionbookie", "-bookieid", "bookie-2:3181")
         shutil.rmtree(bookies[1].disk / "ledgers")
         start_bookie(bookies[1])
