@@ -184,7 +184,7 @@ def order_through(name: str, project: Path, urls: list[str], failure: Callable[[
 
 
 def free_port() -> int:
-    """One that the system gives to nobody else while the server is down."""
+    """Returns a port below the ephemeral range, so that no connection takes it while the server is down."""
     for port in range(31_000, 32_768):
         with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
             return port

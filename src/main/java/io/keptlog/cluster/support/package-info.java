@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** What all packages of the cluster use: its errors, and an executor for urgent work. */
+/** Errors and a priority executor that the other cluster packages share. */
 @NullMarked
 package io.keptlog.cluster.support;
 

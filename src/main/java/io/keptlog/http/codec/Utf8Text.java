@@ -88,7 +88,7 @@ final class Utf8Text {
         return magic == ZSTD_MAGIC ? "zstd" : null;
     }
 
-    /** The compression or encoding that the first bytes of a body show, if a byte 10 in it need not be a line feed. */
+    /** Names the format of a body that cannot be split at line feeds, such as gzip or UTF-16. Returns null for any other body. */
     static @Nullable String otherFormat(byte[] head) {
         Charset marked = charset(head, head.length, null);
         return marked.equals(UTF_8) ? compression(head) : marked.name();
