@@ -2,7 +2,6 @@
 package io.keptlog.claims;
 
 import io.keptlog.domain.Deadline;
-import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.ClaimLog;
@@ -70,9 +69,7 @@ final class StoredMachine {
         if (position.offset() != ClaimRecord.NO_OFFSET) {
             return position.offset() + 1;
         }
-        return options.startMicros() == GroupOptions.FIRST
-                ? log.status().firstOffset()
-                : log.offsetAt(options.startMicros(), Visibility.TOPIC);
+        return GroupStart.offset(options.startMicros(), log);
     }
 
     private static long bytes(List<ClaimRecord> some) {

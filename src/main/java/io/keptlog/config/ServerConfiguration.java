@@ -22,8 +22,8 @@ import io.keptlog.durability.DurabilityStrategy.PersistedStrategy;
 import io.keptlog.durability.DurabilityStrategy.ReplicatedStrategy;
 import io.keptlog.http.codec.PollWriter;
 import io.keptlog.http.codec.ProduceCodec;
+import io.keptlog.http.edge.FastRoutes;
 import io.keptlog.http.edge.HttpSettings;
-import io.keptlog.http.edge.MessageRequests;
 import io.keptlog.http.edge.TrustedProxies;
 import io.keptlog.metrics.AtRiskGauges;
 import io.keptlog.metrics.MessageTimes;
@@ -53,6 +53,7 @@ import io.keptlog.service.StatsService.RequestCount;
 import io.keptlog.service.TokenService;
 import io.keptlog.service.UserService;
 import io.keptlog.service.UserService.PasswordHashing;
+import io.keptlog.service.WaitingClients;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.PartitionLog;
@@ -252,10 +253,13 @@ public class ServerConfiguration {
     }
 
     @Bean
-    LiveReaders liveReaders(PollService polls, OpenLogs openLogs, KeptlogProperties properties, ServiceMeters meters) {
-        var readers = new LiveReaders(
-                polls,
-                openLogs,
+    LiveReaders liveReaders(PollService polls, OpenLogs openLogs, WaitingClients waiting) {
+        return new LiveReaders(polls, openLogs, waiting);
+    }
+
+    @Bean
+    WaitingClients waitingClients(KeptlogProperties properties, ServiceMeters meters) {
+        var readers = new WaitingClients(
                 properties.live().readers(properties.heapShares()),
                 properties.live().readersPerUser(properties.heapShares()));
         meters.liveReaders(readers::count);
@@ -265,7 +269,7 @@ public class ServerConfiguration {
     // Requests
 
     @Bean
-    MessageRequests.Times messageTimes(MeterRegistry registry) {
+    FastRoutes.Times messageTimes(MeterRegistry registry) {
         return new MessageTimes(registry)::record;
     }
 

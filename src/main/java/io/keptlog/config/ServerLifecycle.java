@@ -4,7 +4,7 @@ package io.keptlog.config;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionRef;
-import io.keptlog.service.LiveReaders;
+import io.keptlog.service.WaitingClients;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.PartitionLogs;
@@ -109,10 +109,10 @@ public final class ServerLifecycle implements SmartLifecycle {
     static final class LiveReadersLifecycle implements SmartLifecycle {
         private static final long CHECK_EVERY_NANOS = 5_000_000;
 
-        private final LiveReaders readers;
+        private final WaitingClients readers;
         private volatile boolean running;
 
-        LiveReadersLifecycle(LiveReaders readers) {
+        LiveReadersLifecycle(WaitingClients readers) {
             this.readers = readers;
         }
 

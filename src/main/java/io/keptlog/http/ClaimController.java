@@ -13,7 +13,8 @@ import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.Settled;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues.OptionText;
-import io.keptlog.http.edge.MessageRequests;
+import io.keptlog.http.edge.ApiPaths;
+import io.keptlog.http.edge.FastRoute;
 import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.Extras;
 import io.keptlog.http.extras.StrictBody;
@@ -47,7 +48,7 @@ import tools.jackson.databind.json.JsonMapper;
 /** What workers and operators say about claims. The bodies are JSON whatever their content type says, so {@code openapi-base.yaml} describes the routes. */
 @RestController
 @ChecksExtras
-@RequestMapping(MessageRequests.GROUP)
+@RequestMapping(ApiPaths.GROUP)
 class ClaimController {
     private static final Extras.Known NO_PARAMETERS = new Extras.Known(Set.of(), List.of());
     private static final String OFFSETS = "offsets";
@@ -72,6 +73,7 @@ class ClaimController {
     }
 
     @Operation(hidden = true)
+    @FastRoute
     @PostMapping("/claims")
     void claim(HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
@@ -83,6 +85,7 @@ class ClaimController {
     record Ack(@Nullable List<@Nullable Long> offsets) {}
 
     @Operation(hidden = true)
+    @FastRoute
     @PostMapping("/claims/{claim_id}/ack")
     void acknowledge(HttpServletRequest request, HttpServletResponse response) throws IOException {
         GroupName group = group(request, AccessControl::pollMessages);
@@ -99,6 +102,7 @@ class ClaimController {
     record Extend(@Nullable OptionText lease) {}
 
     @Operation(hidden = true)
+    @FastRoute
     @PostMapping("/claims/{claim_id}/extend")
     void extend(HttpServletRequest request, HttpServletResponse response) throws IOException {
         GroupName group = group(request, AccessControl::pollMessages);
@@ -120,6 +124,7 @@ class ClaimController {
             @Nullable String reason) {}
 
     @Operation(hidden = true)
+    @FastRoute
     @PostMapping("/claims/{claim_id}/release")
     void release(HttpServletRequest request, HttpServletResponse response) throws IOException {
         GroupName group = group(request, AccessControl::pollMessages);

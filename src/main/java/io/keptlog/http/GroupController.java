@@ -10,7 +10,7 @@ import io.keptlog.http.GroupReplies.GroupDetailsReply;
 import io.keptlog.http.GroupReplies.GroupReply;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues.OptionText;
-import io.keptlog.http.edge.MessageRequests;
+import io.keptlog.http.edge.ApiPaths;
 import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.Extras;
 import io.keptlog.http.extras.RouteExtras;
@@ -53,8 +53,8 @@ import tools.jackson.databind.json.JsonMapper;
 @Tag(name = "Consumer groups")
 @RestController
 class GroupController {
-    private static final String GROUPS = MessageRequests.TOPIC + "/consumer-groups";
-    private static final String GROUP = MessageRequests.GROUP;
+    private static final String GROUPS = ApiPaths.TOPIC + "/consumer-groups";
+    private static final String GROUP = ApiPaths.GROUP;
 
     /** Groups in the list of the whole server: a reply of about 1 MB. */
     private static final int LISTED_MAX = 1_000;

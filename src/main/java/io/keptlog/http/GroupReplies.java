@@ -24,18 +24,6 @@ final class GroupReplies {
 
     private GroupReplies() {}
 
-    public record LagReply(
-            @Schema(description = "Messages that can be read and are not finished.") long lagMessages,
-            @Schema(description = "Age of the oldest of them.") double lagSeconds,
-            @Schema(description = "Whether messages that are due for deletion are kept for it.")
-                    boolean holdsBackRetention,
-            @Schema(description = "False if a partition could not be asked in time; the counts may then be too low.")
-                    boolean complete) {
-        static LagReply of(Lag lag) {
-            return new LagReply(lag.messages(), lag.seconds(), lag.holdsBackRetention(), lag.complete());
-        }
-    }
-
     public record ClaimCounts(
             long openClaims,
             @Schema(description = "Messages in the open claims.") long claimed,

@@ -8,7 +8,7 @@ import io.keptlog.domain.Limits;
 import io.keptlog.http.codec.PollWriter;
 import io.keptlog.http.edge.ErrorWriter;
 import io.keptlog.http.edge.HttpSettings;
-import io.keptlog.service.LiveReaders;
+import io.keptlog.service.WaitingClients;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
@@ -127,7 +127,7 @@ public class LiveStreamHandler {
 
         while (!connection.isGone()) {
             if (feed.isStopping()) {
-                throw LiveReaders.stopped();
+                throw WaitingClients.stopped();
             }
             if (System.nanoTime() - recheckAt >= 0) {
                 recheck.run();

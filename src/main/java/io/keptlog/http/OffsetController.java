@@ -264,14 +264,14 @@ class OffsetController {
                 @JsonInclude(JsonInclude.Include.NON_NULL) @Schema(example = "billing") @Nullable String consumerName,
                 @Schema(example = "consumer") String consumerKind,
                 int partitionsWithoutOffset,
-                @JsonUnwrapped GroupReplies.LagReply lag) {
+                @JsonUnwrapped LagReply lag) {
             static Total of(LagService.ConsumerLag one) {
                 return new Total(
                         Integer.toUnsignedLong(one.consumer().id()),
                         one.consumer().name(),
                         WireValues.word(one.consumer().kind()),
                         one.lag().partitionsWithoutOffset(),
-                        GroupReplies.LagReply.of(one.lag()));
+                        LagReply.of(one.lag()));
             }
         }
 

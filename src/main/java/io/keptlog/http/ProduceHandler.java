@@ -10,20 +10,18 @@ import io.keptlog.http.codec.ProduceCodec;
 import io.keptlog.http.codec.ProduceCodec.ProduceBody;
 import io.keptlog.http.edge.MessageBody;
 import io.keptlog.http.extras.Warnings;
+import io.keptlog.service.EventBatches.Stored;
 import io.keptlog.service.FormatGate;
+import io.keptlog.service.PartitionAppends;
 import io.keptlog.service.ProduceService;
-import io.keptlog.service.ProduceService.Content;
 import io.keptlog.service.ProduceService.Partitioning;
-import io.keptlog.service.ProduceService.Pending;
 import io.keptlog.service.ProduceService.Receipt;
-import io.keptlog.service.ProduceService.Route;
 import io.keptlog.service.WriteOptions;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 import org.springframework.http.InvalidMediaTypeException;
 import org.springframework.http.MediaType;
 import org.springframework.stereotype.Component;
@@ -66,8 +64,10 @@ class ProduceHandler {
             WriteHeaders.requireFixed(options, partitioning, PARTITION);
             extras(Form.LINES, at, partitioning, options).check(request, response, null);
             warnIfKeyIsDropped(partitioning, storesKey, response);
-            Route route = produce.route(at.stream(), at.topic(), partitioning, options.wanted());
-            serveLines(new StoredLines(route, options), attributes(partitioning, storesKey), check, request, response);
+            var appends = new PartitionAppends(produce, at.stream(), at.topic(), partitioning, options, check);
+            // Refuses a wrong partition or durability before the body is read.
+            appends.partitionWithoutKey();
+            serveLines(appends, options, attributes(partitioning, storesKey), request, response);
             return;
         }
         boolean json = MediaType.APPLICATION_JSON.isCompatibleWith(type);
@@ -150,17 +150,16 @@ class ProduceHandler {
 
     /** All lines go to one partition, in batches. Their durability is awaited once, after the last batch. */
     private void serveLines(
-            StoredLines stored,
+            PartitionAppends appends,
+            WriteOptions options,
             EventAttributes attributes,
-            Runnable check,
             HttpServletRequest request,
             HttpServletResponse response)
             throws IOException {
         var sink = new ProduceCodec.BatchSink() {
             @Override
             public void store(MessageBatch batch) {
-                check.run();
-                stored.append(batch);
+                appends.append(batch);
             }
 
             @Override
@@ -176,60 +175,28 @@ class ProduceHandler {
         try {
             lines = codec.readNdjson(request.getInputStream(), request.getContentLengthLong(), attributes, sink);
         } catch (KeptlogException e) {
-            stored.awaitBefore(e);
+            // The lines that the error reports as stored become as durable as promised. If that fails, its own error is
+            // the one to report.
+            long stored = e.details().get("stored_lines") instanceof Number n ? n.longValue() : 0;
+            List<Receipt> receipts = await(appends, stored).receipts();
+            if (!receipts.isEmpty()) {
+                confirmations.awaitArchive(receipts, options, stored);
+            }
             throw e;
         }
-        if (!stored.options.waits()) {
-            Confirmations.replyAccepted(response, stored.last == null ? Content.SAME : stored.last.content());
+        Stored stored = await(appends, lines);
+        if (options.waits()) {
+            confirmations.replyStored(response, stored.receipts(), options, lines);
         } else {
-            confirmations.replyStored(response, List.of(stored.await(lines)), stored.options, lines);
+            Confirmations.replyAccepted(response, stored.content());
         }
     }
 
-    /** The batches of one ndjson request that are appended so far. Used by one thread. */
-    private final class StoredLines {
-        private final Route route;
-        private final WriteOptions options;
-        private long baseOffset;
-        private long lines;
-        private boolean allDuplicates = true;
-        private @Nullable Pending last;
-
-        StoredLines(Route route, WriteOptions options) {
-            this.route = route;
-            this.options = options;
+    private static Stored await(PartitionAppends appends, long lines) {
+        Stored stored = appends.await();
+        if (stored.failure() != null) {
+            throw stored.failure().with("stored_lines", lines);
         }
-
-        void append(MessageBatch batch) {
-            Pending pending = produce.append(route, options.applyTo(batch, lines));
-            lines += batch.count();
-            allDuplicates &= pending.duplicate();
-            if (last == null) {
-                baseOffset = pending.baseOffset();
-            }
-            last = last == null ? pending : pending.after(last);
-            if (!options.waits()) {
-                produce.begin(pending);
-            }
-        }
-
-        Receipt await(long storedLines) {
-            if (last == null) {
-                throw new IllegalStateException(storedLines + " lines and no batch");
-            }
-            try {
-                return produce.await(last).from(baseOffset, allDuplicates);
-            } catch (KeptlogException e) {
-                throw e.with("stored_lines", storedLines);
-            }
-        }
-
-        /** Makes the lines that the error reports as stored as durable as promised. When that fails, its own error is the one to report. */
-        void awaitBefore(KeptlogException error) {
-            if (last != null && options.waits()) {
-                long stored = error.details().get("stored_lines") instanceof Number n ? n.longValue() : 0;
-                confirmations.awaitArchive(List.of(await(stored)), options, stored);
-            }
-        }
+        return stored;
     }
 }

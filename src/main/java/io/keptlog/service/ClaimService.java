@@ -46,11 +46,15 @@ public final class ClaimService {
             .build();
 
     public ClaimService(
-            Catalog catalog, OpenLogs openLogs, ClaimRouter router, LiveReaders liveReaders, Duration writeTimeout) {
+            Catalog catalog,
+            OpenLogs openLogs,
+            ClaimRouter router,
+            WaitingClients waitingClients,
+            Duration writeTimeout) {
         this.catalog = catalog;
         this.openLogs = openLogs;
         this.router = router;
-        this.waiters = new ClaimWaiters(catalog, router, liveReaders);
+        this.waiters = new ClaimWaiters(catalog, router, waitingClients);
         this.writeTimeout = writeTimeout;
     }
 

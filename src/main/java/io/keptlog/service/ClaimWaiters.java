@@ -71,13 +71,13 @@ final class ClaimWaiters {
 
     private final Catalog catalog;
     private final ClaimRouter router;
-    private final LiveReaders liveReaders;
+    private final WaitingClients waitingClients;
     private final Map<ClaimId.Group, Queue> queues = new HashMap<>();
 
-    ClaimWaiters(Catalog catalog, ClaimRouter router, LiveReaders liveReaders) {
+    ClaimWaiters(Catalog catalog, ClaimRouter router, WaitingClients waitingClients) {
         this.catalog = catalog;
         this.router = router;
-        this.liveReaders = liveReaders;
+        this.waitingClients = waitingClients;
     }
 
     synchronized boolean hasIdleWorkers(ClaimId.Group group) {
@@ -99,7 +99,7 @@ final class ClaimWaiters {
             Consumer<Runnable> around,
             IntFunction<Attempt> attempt) {
         var waiter = new Waiter(partitionId);
-        try (LiveReader admitted = liveReaders.admit(userId, waiter.wakes::release)) {
+        try (LiveReader admitted = waitingClients.admit(userId, waiter.wakes::release)) {
             Attempt result = Attempt.EMPTY;
             while (result != Attempt.CLAIMED && !deadline.passed() && !admitted.isStopping()) {
                 join(group, waiter);

@@ -30,7 +30,7 @@ public final class EventReadService {
     private static final long PAGE_MAX_BYTES = 16L << 20;
 
     private final Catalog catalog;
-    private final LiveReaders readers;
+    private final WaitingClients readers;
     private final FormatGate format;
     private final ServiceObserver observer;
     private final InstantSource clock;
@@ -40,7 +40,7 @@ public final class EventReadService {
     public EventReadService(
             Catalog catalog,
             OpenLogs openLogs,
-            LiveReaders readers,
+            WaitingClients readers,
             FormatGate format,
             ServiceObserver observer,
             InstantSource clock,

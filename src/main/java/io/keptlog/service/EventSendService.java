@@ -64,7 +64,13 @@ public final class EventSendService {
         return new EventBatches(
                 topic,
                 request,
-                new PartitionAppends(produce, request, beforeAppend),
+                new PartitionAppends(
+                        produce,
+                        request.stream(),
+                        request.topic(),
+                        request.partitioning(),
+                        request.options(),
+                        beforeAppend),
                 expectedBytes -> new BatchBuilder(pool, expectedBytes, memory),
                 clock);
     }

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service;
 
+import io.keptlog.claims.GroupStart;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
-import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
-import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.service.ClaimService.GroupName;
 import io.keptlog.service.GroupService.GroupView;
 import io.keptlog.storage.PartitionLog;
@@ -42,8 +41,7 @@ public final class GroupReset {
         GroupView group = groups.startNoLaterThan(name, micros);
         for (PartitionSpec partition : group.topic().specs()) {
             PartitionLog log = openLogs.require(partition, Deadline.in(timeout), ErrorCode.TRANSIENT_NOT_ACCEPTED);
-            long next =
-                    micros == GroupOptions.FIRST ? log.status().firstOffset() : log.offsetAt(micros, Visibility.TOPIC);
+            long next = GroupStart.offset(micros, log);
             var place = new OffsetService.Place(
                     name.stream(),
                     name.topic(),

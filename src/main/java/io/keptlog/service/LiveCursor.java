@@ -51,7 +51,7 @@ public final class LiveCursor implements AutoCloseable {
      */
     public Polled next() {
         place = new PollService.Place(place.topic(), place.partition(), currentLog());
-        reader.watch(place.log(), request);
+        reader.watch(place.log(), request.visibility());
         Polled polled = poll();
         if (!hasNews(polled)) {
             polled.close();

@@ -2,7 +2,7 @@
 package io.keptlog.service;
 
 import io.keptlog.domain.Deadline;
-import io.keptlog.service.PollService.PollRequest;
+import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.TailWatch;
 import java.util.concurrent.Semaphore;
@@ -33,8 +33,8 @@ final class LiveReader implements AutoCloseable {
         return stopping.getAsBoolean();
     }
 
-    void watch(PartitionLog log, PollRequest request) {
-        TailWatch wanted = log.watch(request.visibility());
+    void watch(PartitionLog log, Visibility visibility) {
+        TailWatch wanted = log.watch(visibility);
         if (wanted != watch) {
             unwatch();
             watch = wanted;

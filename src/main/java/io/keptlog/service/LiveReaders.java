@@ -2,7 +2,6 @@
 package io.keptlog.service;
 
 import io.keptlog.domain.Deadline;
-import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionContext;
 import io.keptlog.domain.message.Slice.Gap;
@@ -10,89 +9,19 @@ import io.keptlog.service.PollService.PollRequest;
 import io.keptlog.service.PollService.PollStart;
 import io.keptlog.service.PollService.Polled;
 import java.time.Duration;
-import java.util.Map;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
-/**
- * Readers that wait for new messages: long polls and event streams. Limits their number, and wakes them when the server stops. Thread-safe. A
- * reader is refused before it has begun, with SERVER_BUSY, TOO_MANY_LIVE_READERS or SHUTTING_DOWN.
- */
+/** Readers that wait for new messages in one partition: long polls and event streams. Thread-safe. */
 public final class LiveReaders {
-    private static final int RETRY_SECONDS = 5;
-
     private final PollService polls;
     private final OpenLogs openLogs;
-    private final int readersMax;
-    private final int readersPerUserMax;
-    private final AtomicInteger readers = new AtomicInteger();
-    private final Map<Integer, Integer> byUser = new ConcurrentHashMap<>();
-    private final Set<LiveReader> waiting = ConcurrentHashMap.newKeySet();
-    private volatile boolean stopping;
+    private final WaitingClients waiting;
 
-    /**
-     * @param readersMax long polls and event streams at the same time, of the whole server
-     * @param readersPerUserMax the same of one user
-     */
-    public LiveReaders(PollService polls, OpenLogs openLogs, int readersMax, int readersPerUserMax) {
+    public LiveReaders(PollService polls, OpenLogs openLogs, WaitingClients waiting) {
         this.polls = polls;
         this.openLogs = openLogs;
-        this.readersMax = readersMax;
-        this.readersPerUserMax = readersPerUserMax;
-    }
-
-    public int count() {
-        return readers.get();
-    }
-
-    /** Refuses new readers and wakes the others, which then end by themselves. */
-    public void stop() {
-        stopping = true;
-        waiting.forEach(LiveReader::wake);
-    }
-
-    /** The error for a reader whose wait ends because the server stops. */
-    public static KeptlogException stopped() {
-        return KeptlogException.retryable(ErrorCode.SHUTTING_DOWN, "The server is shutting down.", 1);
-    }
-
-    /**
-     * Admits a reader, which the caller must close.
-     *
-     * @param wake runs when the server stops; a reader that waits in its own way checks {@link LiveReader#isStopping} before each wait
-     */
-    LiveReader admit(int userId, Runnable wake) {
-        if (readers.incrementAndGet() > readersMax) {
-            readers.decrementAndGet();
-            throw KeptlogException.retryable(
-                    ErrorCode.SERVER_BUSY, "Too many clients are waiting for messages.", RETRY_SECONDS);
-        }
-        if (byUser.merge(userId, 1, Integer::sum) > readersPerUserMax) {
-            left(userId);
-            throw KeptlogException.retryable(
-                    ErrorCode.TOO_MANY_LIVE_READERS,
-                    "Too many clients of this user are waiting for messages.",
-                    RETRY_SECONDS);
-        }
-        var reader = new LiveReader(() -> stopping, wake, closed -> {
-            if (waiting.remove(closed)) {
-                left(userId);
-            }
-        });
-        waiting.add(reader);
-        if (stopping) {
-            reader.close();
-            throw stopped();
-        }
-        return reader;
-    }
-
-    private void left(int userId) {
-        byUser.computeIfPresent(userId, (id, count) -> count == 1 ? null : count - 1);
-        readers.decrementAndGet();
+        this.waiting = waiting;
     }
 
     /**
@@ -110,14 +39,14 @@ public final class LiveReaders {
         }
         first.close();
         var deadline = Deadline.in(wait);
-        try (LiveReader reader = admit(userId, () -> {})) {
+        try (LiveReader reader = waiting.admit(userId, () -> {})) {
             while (true) {
                 // Look the log up each time: a purge starts a new incarnation of the partition.
                 PollService.Place place = polls.place(request);
                 PollRequest again = continued(gone.getAsBoolean() ? request.withoutCommit() : request, first, place);
-                reader.watch(place.log(), request);
+                reader.watch(place.log(), request.visibility());
                 reader.arm();
-                boolean last = deadline.passed() || stopping;
+                boolean last = deadline.passed() || reader.isStopping();
                 Polled polled = polls.poll(last ? again.withoutMinimum() : again);
                 if (last || request.isSatisfiedBy(polled.slice(), polled.gap())) {
                     return polled;
@@ -146,7 +75,7 @@ public final class LiveReaders {
      * @throws KeptlogException what a poll throws before it reads, and why a reader is refused
      */
     public LiveCursor open(PollRequest request, int userId) {
-        LiveReader reader = admit(userId, () -> {});
+        LiveReader reader = waiting.admit(userId, () -> {});
         boolean opened = false;
         try {
             PollService.Place place = polls.place(request);

@@ -4,6 +4,7 @@ package io.keptlog.service;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.catalog.IdempotencyWindow;
@@ -12,7 +13,6 @@ import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
 import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.service.EventBatches.Stored;
-import io.keptlog.service.EventSendService.SendRequest;
 import io.keptlog.service.ProduceService.Content;
 import io.keptlog.service.ProduceService.Partitioning;
 import io.keptlog.service.ProduceService.Pending;
@@ -28,9 +28,12 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** The appends of one request to the partitions of a topic. Their durability is awaited once, after the last of them. Not thread-safe. */
-final class PartitionAppends {
+public final class PartitionAppends {
     private final ProduceService produce;
-    private final SendRequest request;
+    private final Identifier stream;
+    private final Identifier topic;
+    private final Partitioning own;
+    private final WriteOptions options;
     private final Runnable beforeAppend;
     private final SortedMap<Integer, Written> written = new TreeMap<>();
     private @Nullable Route withoutKey;
@@ -43,30 +46,36 @@ final class PartitionAppends {
         }
     }
 
-    PartitionAppends(ProduceService produce, SendRequest request, Runnable beforeAppend) {
+    /** @param own chooses the partition of the batches that name none */
+    public PartitionAppends(
+            ProduceService produce,
+            Identifier stream,
+            Identifier topic,
+            Partitioning own,
+            WriteOptions options,
+            Runnable beforeAppend) {
         this.produce = produce;
-        this.request = request;
+        this.stream = stream;
+        this.topic = topic;
+        this.own = own;
+        this.options = options;
         this.beforeAppend = beforeAppend;
     }
 
     /** Appends to the request's own partition, which the first call chooses. */
-    void append(MessageBatch batch) {
-        withoutKey = add(send(withoutKey, request.partitioning(), batch), batch).route();
+    public void append(MessageBatch batch) {
+        withoutKey = add(send(withoutKey, own, batch), batch).route();
     }
 
-    void append(int partition, MessageBatch batch) {
+    public void append(int partition, MessageBatch batch) {
         Written before = written.get(partition);
         add(send(before == null ? null : before.last.route(), new Partitioning.PartitionId(partition), batch), batch);
     }
 
     /** The request's own partition. */
-    int partitionWithoutKey() {
+    public int partitionWithoutKey() {
         if (withoutKey == null) {
-            withoutKey = produce.route(
-                    request.stream(),
-                    request.topic(),
-                    request.partitioning(),
-                    request.options().wanted());
+            withoutKey = produce.route(stream, topic, own, options.wanted());
         }
         return withoutKey.partition().ref().partitionId();
     }
@@ -116,15 +125,10 @@ final class PartitionAppends {
     /** @param route of an earlier batch; null lets the partitioning choose */
     private Pending send(@Nullable Route route, Partitioning partitioning, MessageBatch batch) {
         beforeAppend.run();
-        MessageBatch stamped = request.options().applyTo(batch, events);
+        MessageBatch stamped = options.applyTo(batch, events);
         return route != null
                 ? produce.append(route, stamped)
-                : produce.append(
-                        request.stream(),
-                        request.topic(),
-                        partitioning,
-                        stamped,
-                        request.options().wanted());
+                : produce.append(stream, topic, partitioning, stamped, options.wanted());
     }
 
     private Pending add(Pending pending, MessageBatch batch) {
@@ -133,24 +137,24 @@ final class PartitionAppends {
                 pending.route().partition().ref().partitionId(),
                 new Written(pending.baseOffset(), pending.duplicate(), pending),
                 Written::and);
-        if (!request.options().waits()) {
+        if (!options.waits()) {
             produce.begin(pending);
         }
         return pending;
     }
 
-    Stored await() {
+    public Stored await() {
         Content content = Content.SAME;
         for (Written one : written.values()) {
             content = content.and(one.last.content());
-            if (request.options().waits() && written.size() > 1) {
+            if (options.waits() && written.size() > 1) {
                 // So that the fsyncs of all partitions run at the same time.
                 produce.requestSync(one.last);
             }
         }
         var receipts = new ArrayList<Receipt>(written.size());
         KeptlogException failure = null;
-        if (request.options().waits()) {
+        if (options.waits()) {
             Deadline deadline = produce.writeDeadline();
             for (Written one : written.values()) {
                 try {

@@ -4,6 +4,7 @@ package io.keptlog.service;
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import io.keptlog.claims.ClaimRouter;
+import io.keptlog.claims.GroupStart;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability.Visibility;
@@ -100,13 +101,6 @@ public final class PartitionLags {
         }
     }
 
-    /** Where a group without a stored offset begins. */
-    static long start(GroupOptions options, PartitionLog log) {
-        return options.startMicros() == GroupOptions.FIRST
-                ? log.status().firstOffset()
-                : log.offsetAt(options.startMicros(), Visibility.TOPIC);
-    }
-
     private record Unknown(int partitionId, String reason) implements View {
         @Override
         public Set<ConsumerKey> consumers() {
@@ -167,7 +161,7 @@ public final class PartitionLags {
                         && storedOffset == null
                         && group.options().startMicros() != GroupOptions.FIRST) {
                     requireTime(deadline);
-                    next = start(group.options(), log);
+                    next = GroupStart.offset(group.options().startMicros(), log);
                 }
                 ageMillis = ageMillis(next);
             } catch (KeptlogException e) {

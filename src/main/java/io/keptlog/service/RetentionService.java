@@ -3,6 +3,7 @@ package io.keptlog.service;
 
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
+import io.keptlog.claims.GroupStart;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
@@ -263,7 +264,8 @@ public final class RetentionService implements AutoCloseable {
                 stored.stream().filter(offset -> !isDeletedGroup(topic, offset.consumer())),
                 topic.groups().values().stream()
                         .filter(group -> group.claimed() && !withOffset.contains(keyOf(group)))
-                        .map(group -> new ConsumerOffset(keyOf(group), PartitionLags.start(group.options(), log) - 1)));
+                        .map(group -> new ConsumerOffset(
+                                keyOf(group), GroupStart.offset(group.options().startMicros(), log) - 1)));
     }
 
     /** A crash, or a claim that races with the deletion, can leave its offset behind, and no request can name the group any more. */

@@ -78,7 +78,7 @@ public final class TopicReader implements AutoCloseable {
     }
 
     /** Admits this reader as one that waits. From now on it can sleep, and reads only partitions that have changed. */
-    void follow(LiveReaders readers, int userId) {
+    void follow(WaitingClients readers, int userId) {
         watch = new TopicWatch(readers, userId, partitions(topic, only).size());
     }
 

@@ -39,7 +39,7 @@ final class TopicWatch implements AutoCloseable {
     }
 
     /** @throws KeptlogException why a live reader is refused */
-    TopicWatch(LiveReaders readers, int userId, int partitions) {
+    TopicWatch(WaitingClients readers, int userId, int partitions) {
 
         try {
             do {

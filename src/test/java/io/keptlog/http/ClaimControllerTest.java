@@ -4,7 +4,7 @@ package io.keptlog.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.keptlog.service.LiveReaders;
+import io.keptlog.service.WaitingClients;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.RawSocket;
 import io.keptlog.system.harness.Reply;
@@ -27,11 +27,11 @@ class ClaimControllerTest {
     private static final Duration SOON = Duration.ofSeconds(60);
 
     private final Client root;
-    private final LiveReaders readers;
+    private final WaitingClients readers;
     private final int port;
 
     @Autowired
-    ClaimControllerTest(LiveReaders readers, @LocalServerPort int port) {
+    ClaimControllerTest(WaitingClients readers, @LocalServerPort int port) {
         this.root = new Client("http://127.0.0.1:" + port);
         this.readers = readers;
         this.port = port;

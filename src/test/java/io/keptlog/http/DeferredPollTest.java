@@ -4,7 +4,7 @@ package io.keptlog.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.keptlog.service.LiveReaders;
+import io.keptlog.service.WaitingClients;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import java.time.Duration;
@@ -26,7 +26,7 @@ class DeferredPollTest {
     Client root;
 
     @Autowired
-    LiveReaders readers;
+    WaitingClients readers;
 
     private CompletableFuture<Reply> waiting(String method, String path) {
         int before = readers.count();

@@ -3,11 +3,11 @@ package io.keptlog.http;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.http.edge.FastRoute;
 import io.swagger.v3.oas.annotations.Hidden;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
-import java.io.InputStream;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -46,12 +46,14 @@ public class EchoController {
         return Map.of("members", body.size());
     }
 
+    @FastRoute(body = FastRoute.Body.MESSAGES)
     @PostMapping("/echo/messages")
-    Map<String, Long> messages(InputStream body) throws IOException, InterruptedException {
-        long length = body.readAllBytes().length;
+    void messages(HttpServletRequest request, HttpServletResponse response) throws IOException, InterruptedException {
+        long length = request.getInputStream().readAllBytes().length;
         entered.incrementAndGet();
         released.await();
-        return Map.of("length", length);
+        response.setContentType("application/json");
+        response.getWriter().write("{\"length\":" + length + "}");
     }
 
     @GetMapping("/echo-error/{code}")

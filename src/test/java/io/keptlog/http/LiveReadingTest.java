@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.keptlog.access.LoginThrottle;
-import io.keptlog.service.LiveReaders;
+import io.keptlog.service.WaitingClients;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.EventStream;
 import io.keptlog.system.harness.EventStream.Event;
@@ -36,7 +36,7 @@ class LiveReadingTest {
     Client root;
 
     @Autowired
-    LiveReaders readers;
+    WaitingClients readers;
 
     @LocalServerPort
     private int port;

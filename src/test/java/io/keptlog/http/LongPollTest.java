@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.keptlog.domain.Limits;
-import io.keptlog.service.LiveReaders;
+import io.keptlog.service.WaitingClients;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.RawSocket;
 import io.keptlog.system.harness.Reply;
@@ -32,7 +32,7 @@ class LongPollTest {
     Client root;
 
     @Autowired
-    LiveReaders readers;
+    WaitingClients readers;
 
     @LocalServerPort
     int port;

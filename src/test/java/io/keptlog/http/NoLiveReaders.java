@@ -3,7 +3,7 @@ package io.keptlog.http;
 
 import static org.awaitility.Awaitility.await;
 
-import io.keptlog.service.LiveReaders;
+import io.keptlog.service.WaitingClients;
 import java.time.Duration;
 import org.junit.jupiter.api.extension.BeforeEachCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
@@ -13,7 +13,7 @@ import org.springframework.test.context.junit.jupiter.SpringExtension;
 final class NoLiveReaders implements BeforeEachCallback {
     @Override
     public void beforeEach(ExtensionContext context) {
-        LiveReaders readers = SpringExtension.getApplicationContext(context).getBean(LiveReaders.class);
+        WaitingClients readers = SpringExtension.getApplicationContext(context).getBean(WaitingClients.class);
         await().pollDelay(Duration.ZERO).atMost(Duration.ofSeconds(90)).until(() -> readers.count() == 0);
     }
 }

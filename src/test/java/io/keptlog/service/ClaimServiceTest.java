@@ -50,7 +50,7 @@ class ClaimServiceTest {
     private static final Duration LONG = Duration.ofMinutes(2);
 
     private final ServiceFixture fixture = new ServiceFixture();
-    private final LiveReaders readers = new LiveReaders(fixture.poll, fixture.openLogs, 1_000, 1_000);
+    private final WaitingClients readers = new WaitingClients(1_000, 1_000);
     private final AtomicInteger attempts = new AtomicInteger();
     private volatile int brokenPartition = -1;
     private volatile ErrorCode brokenBy = ErrorCode.NOT_PRIMARY;

@@ -8,7 +8,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.http.edge.BoundedRequest.Bounds;
 import io.keptlog.http.edge.BoundedRequest.LineLength;
 import io.keptlog.http.edge.BoundedRequest.SizeAndSpeed;
-import io.keptlog.http.edge.MessageRequests.Route;
+import io.keptlog.http.edge.FastRoute.Body;
 import jakarta.servlet.FilterChain;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpFilter;
@@ -43,26 +43,31 @@ final class AdmissionFilter extends HttpFilter {
     @Override
     protected void doFilter(HttpServletRequest request, HttpServletResponse direct, FilterChain chain)
             throws ServletException, IOException {
-        if (isProduce(request)) {
+        admit(Body.SMALL, request, direct, chain);
+    }
+
+    void admit(Body kind, HttpServletRequest request, HttpServletResponse direct, FilterChain chain)
+            throws ServletException, IOException {
+        if (kind != Body.SMALL) {
             // The reply is short and needs no pacing.
-            admit(true, request, direct, chain);
+            count(kind, request, direct, chain);
             return;
         }
         try (var paced = new PacedResponse(direct, longReplies, System::nanoTime)) {
-            admit(false, request, paced, chain);
+            count(kind, request, paced, chain);
         }
     }
 
-    private void admit(boolean produce, HttpServletRequest request, HttpServletResponse response, FilterChain chain)
+    private void count(Body kind, HttpServletRequest request, HttpServletResponse response, FilterChain chain)
             throws ServletException, IOException {
         Caller caller = access.current().orElse(null);
         if (caller == null) {
-            serve(null, produce, request, response, chain);
+            serve(null, kind, request, response, chain);
             return;
         }
         try {
             if (budget.enter(caller.userId())) {
-                serve(caller, produce, request, response, chain);
+                serve(caller, kind, request, response, chain);
             } else {
                 ErrorWriter.refuse(request, response, budget.tooManyRequests());
             }
@@ -73,14 +78,14 @@ final class AdmissionFilter extends HttpFilter {
 
     private void serve(
             @Nullable Caller caller,
-            boolean produce,
+            Body kind,
             HttpServletRequest request,
             HttpServletResponse response,
             FilterChain chain)
             throws ServletException, IOException {
         Admitted admitted;
         try {
-            admitted = checkBody(caller, produce, request, response);
+            admitted = checkBody(caller, kind, request, response);
         } catch (KeptlogException e) {
             ErrorWriter.refuse(request, response, e);
             return;
@@ -101,11 +106,12 @@ final class AdmissionFilter extends HttpFilter {
     }
 
     private Admitted checkBody(
-            @Nullable Caller caller, boolean produce, HttpServletRequest request, HttpServletResponse response)
+            @Nullable Caller caller, Body kind, HttpServletRequest request, HttpServletResponse response)
             throws IOException {
+        boolean produce = kind != Body.SMALL;
         boolean messages = caller != null && produce;
         ContentCoding coding = hasBody(request) ? coding(request, response, messages) : null;
-        if (caller != null && produce && Route.of(request.getRequestURI()) == Route.EVENTS) {
+        if (caller != null && kind == Body.EVENTS) {
             // The handler admits the body, because the query decides how it is read.
             var body = new MessageBody(request, coding, settings, budget, caller.userId());
             return new Admitted(body, body);
@@ -183,10 +189,5 @@ final class AdmissionFilter extends HttpFilter {
     private static boolean isLines(HttpServletRequest request) {
         String type = request.getContentType();
         return type != null && type.regionMatches(true, 0, NDJSON, 0, NDJSON.length());
-    }
-
-    private static boolean isProduce(HttpServletRequest request) {
-        String path = request.getRequestURI();
-        return "POST".equals(request.getMethod()) && (path.endsWith("/messages") || Route.of(path) == Route.EVENTS);
     }
 }

@@ -17,11 +17,15 @@ import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.stream.Stream;
 import org.apache.catalina.Valve;
 import org.apache.catalina.core.StandardHost;
 import org.apache.catalina.valves.JsonAccessLogValve;
 import org.apache.coyote.ContinueResponseTiming;
 import org.apache.tomcat.util.buf.EncodedSolidusHandling;
+import org.jspecify.annotations.Nullable;
+import org.springframework.beans.factory.ListableBeanFactory;
+import org.springframework.beans.factory.annotation.Qualifier;
 import org.springframework.boot.jackson.autoconfigure.JsonMapperBuilderCustomizer;
 import org.springframework.boot.tomcat.servlet.TomcatServletWebServerFactory;
 import org.springframework.boot.web.server.WebServerFactoryCustomizer;
@@ -37,9 +41,11 @@ import org.springframework.http.converter.HttpMessageConverter;
 import org.springframework.http.converter.HttpMessageConverters;
 import org.springframework.security.web.firewall.HttpFirewall;
 import org.springframework.security.web.firewall.RequestRejectedHandler;
+import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.bind.annotation.RestControllerAdvice;
 import org.springframework.web.filter.CorsFilter;
 import org.springframework.web.filter.OncePerRequestFilter;
+import org.springframework.web.servlet.HandlerInterceptor;
 import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
 import org.springframework.web.servlet.mvc.method.annotation.RequestBodyAdviceAdapter;
 import tools.jackson.core.StreamReadFeature;
@@ -190,9 +196,21 @@ public class EdgeConfiguration implements WebMvcConfigurer {
             Authenticator authenticator,
             AdmissionFilter admission,
             ErrorAdvice errors,
-            MessageRequests handler,
-            MessageRequests.Times times) {
-        return new MessageFilter(origins, authenticator, admission, errors, handler, times);
+            ListableBeanFactory beans,
+            @Qualifier("requestInterceptor") HandlerInterceptor interceptor,
+            FastRoutes.Times times) {
+        var routes = new FastRoutes(Stream.of(beans.getBeanNamesForAnnotation(RestController.class))
+                .filter(name -> hasFastRoute(beans.getType(name)))
+                .map(beans::getBean)
+                .toList());
+        return new MessageFilter(origins, authenticator, admission, errors, routes, interceptor, times);
+    }
+
+    /** Filters are made early, and the other controllers need not be. */
+    private static boolean hasFastRoute(@Nullable Class<?> controller) {
+        return controller != null
+                && Stream.of(controller.getDeclaredMethods())
+                        .anyMatch(method -> method.isAnnotationPresent(FastRoute.class));
     }
 
     /**

@@ -90,7 +90,7 @@ public final class ErrorWriter {
     /** A request that Tomcat could not parse has no path. */
     private static boolean isDeferredPoll(HttpServletRequest request) {
         String path = request.getRequestURI();
-        return path != null && path.endsWith("/messages" + MessageRequests.DEFERRED);
+        return path != null && path.endsWith(ApiPaths.DEFERRED_POLL);
     }
 
     /**

@@ -3,21 +3,18 @@ package io.keptlog.http.edge;
 
 import io.keptlog.access.Authenticator;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.http.edge.MessageRequests.Route;
+import io.keptlog.http.edge.FastRoutes.Route;
 import jakarta.servlet.FilterChain;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpFilter;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.util.HashMap;
-import java.util.Map;
 import org.springframework.http.HttpHeaders;
 import org.springframework.security.core.context.SecurityContextHolder;
 import org.springframework.security.web.firewall.RequestRejectedException;
+import org.springframework.web.servlet.HandlerInterceptor;
 import org.springframework.web.servlet.HandlerMapping;
-import org.springframework.web.util.UriUtils;
 
 /**
  * Takes produce, poll and claims, which are nearly all requests, straight to their controller. It runs before all other filters and applies the same
@@ -25,29 +22,29 @@ import org.springframework.web.util.UriUtils;
  * (docs/performance.md). All other requests, and paths that the firewall refuses, go on to the other filters.
  */
 final class MessageFilter extends HttpFilter {
-    private static final String STREAMS = "/streams/";
-    private static final String TOPICS = "/topics/";
-
     private final PathFirewall firewall = new PathFirewall();
     private final CrossOrigin origins;
     private final Authenticator authenticator;
     private final AdmissionFilter admission;
     private final ErrorAdvice errors;
-    private final MessageRequests handler;
-    private final MessageRequests.Times times;
+    private final FastRoutes routes;
+    private final HandlerInterceptor interceptor;
+    private final FastRoutes.Times times;
 
     MessageFilter(
             CrossOrigin origins,
             Authenticator authenticator,
             AdmissionFilter admission,
             ErrorAdvice errors,
-            MessageRequests handler,
-            MessageRequests.Times times) {
+            FastRoutes routes,
+            HandlerInterceptor interceptor,
+            FastRoutes.Times times) {
         this.origins = origins;
         this.authenticator = authenticator;
         this.admission = admission;
         this.errors = errors;
-        this.handler = handler;
+        this.routes = routes;
+        this.interceptor = interceptor;
         this.times = times;
     }
 
@@ -56,13 +53,7 @@ final class MessageFilter extends HttpFilter {
             throws ServletException, IOException {
         String path = request.getRequestURI();
         boolean get = request.getMethod().equals("GET");
-        boolean post = request.getMethod().equals("POST");
-        Route route = get || post ? Route.of(path) : null;
-        String[] claim = null;
-        if (route == null && post && topicEnd(path) > 0) {
-            claim = path.substring(topicEnd(path) + 1).split("/", -1);
-            route = Route.ofClaim(claim);
-        }
+        Route route = routes.find(request.getMethod(), path);
         if (route == null || isRefused(request)) {
             chain.doFilter(request, response);
             return;
@@ -70,12 +61,10 @@ final class MessageFilter extends HttpFilter {
         long startNanos = System.nanoTime();
         Throwable failure = null;
         try {
-            request.setAttribute(
-                    HandlerMapping.URI_TEMPLATE_VARIABLES_ATTRIBUTE,
-                    claim == null ? variables(path) : variables(path, claim));
+            request.setAttribute(HandlerMapping.URI_TEMPLATE_VARIABLES_ATTRIBUTE, route.variables(path));
             if (origins.allow(request, response)) {
                 SecurityConfiguration.HEADERS.writeHeaders(request, response);
-                authenticated(get, route, request, response);
+                authenticated(route, request, response);
             }
         } catch (Throwable e) {
             failure = e;
@@ -86,7 +75,7 @@ final class MessageFilter extends HttpFilter {
         }
     }
 
-    private void authenticated(boolean get, Route route, HttpServletRequest request, HttpServletResponse response)
+    private void authenticated(Route route, HttpServletRequest request, HttpServletResponse response)
             throws ServletException, IOException {
         try {
             authenticator
@@ -96,11 +85,12 @@ final class MessageFilter extends HttpFilter {
             ErrorWriter.refuse(request, response, e);
             return;
         }
-        admission.doFilter(request, response, (admitted, reply) -> {
+        admission.admit(route.body(), request, response, (admitted, reply) -> {
             var ownRequest = (HttpServletRequest) admitted;
             var ownResponse = (HttpServletResponse) reply;
             try {
-                handler.handle(get, route, ownRequest, ownResponse);
+                interceptor.preHandle(ownRequest, ownResponse, route);
+                route.handle(ownRequest, ownResponse);
             } catch (Exception e) {
                 errors.answer(e, ownRequest, ownResponse);
             } catch (Error e) {
@@ -136,37 +126,5 @@ final class MessageFilter extends HttpFilter {
             }
         }
         return true;
-    }
-
-    /** Where the topic's name ends in a path below a topic; −1 for any other path. */
-    static int topicEnd(String path) {
-        int streamEnd = path.startsWith(STREAMS) ? path.indexOf('/', STREAMS.length()) : -1;
-        if (streamEnd <= STREAMS.length() || !path.startsWith(TOPICS, streamEnd)) {
-            return -1;
-        }
-        int topic = streamEnd + TOPICS.length();
-        int topicEnd = path.indexOf('/', topic);
-        return topicEnd > topic ? topicEnd : -1;
-    }
-
-    /** The variables of a path that has a {@link Route}. */
-    static Map<String, String> variables(String path) {
-        int streamEnd = path.indexOf('/', STREAMS.length());
-        return Map.of(
-                "stream_id", decoded(path.substring(STREAMS.length(), streamEnd)),
-                "topic_id", decoded(path.substring(streamEnd + TOPICS.length(), topicEnd(path))));
-    }
-
-    private static Map<String, String> variables(String path, String[] claim) {
-        var variables = new HashMap<>(variables(path));
-        variables.put("group_id", decoded(claim[1]));
-        if (claim.length > 3) {
-            variables.put("claim_id", decoded(claim[3]));
-        }
-        return variables;
-    }
-
-    private static String decoded(String segment) {
-        return segment.indexOf('%') < 0 ? segment : UriUtils.decode(segment, StandardCharsets.UTF_8);
     }
 }

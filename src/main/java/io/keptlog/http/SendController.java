@@ -5,8 +5,10 @@ import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.http.ResourceAccess.Topic;
-import io.keptlog.http.edge.MessageRequests;
+import io.keptlog.http.edge.ApiPaths;
+import io.keptlog.http.edge.FastRoute;
 import io.keptlog.http.extras.ChecksExtras;
+import io.keptlog.service.EventSendService;
 import io.keptlog.service.ProduceService;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.Parameter;
@@ -16,7 +18,6 @@ import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
-import org.springframework.web.HttpMediaTypeNotAcceptableException;
 import org.springframework.web.HttpMediaTypeNotSupportedException;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.PathVariable;
@@ -25,75 +26,39 @@ import org.springframework.web.bind.annotation.RequestHeader;
 import org.springframework.web.bind.annotation.RequestMapping;
 import org.springframework.web.bind.annotation.RestController;
 
-/** Produce and poll. Their handlers read requests and write replies by hand, so {@code openapi-base.yaml} describes them. */
+/** Sending messages and events. Their handlers read requests and write replies by hand, so {@code openapi-base.yaml} describes them. */
 @Tag(name = "Messages")
 @RestController
-@RequestMapping(MessageRequests.PATH)
-class MessageController implements MessageRequests {
+@RequestMapping(ApiPaths.TOPIC)
+class SendController {
+    private static final String PARTITIONS_COUNT = "Keptlog-Partitions-Count";
+
     private final ProduceHandler produce;
-    private final PollHandler poll;
-    private final EventController events;
-    private final ClaimController claims;
+    private final SendEventsHandler sender;
     private final ProduceService messages;
+    private final EventSendService events;
     private final Confirmations confirmations;
     private final ResourceAccess resources;
-    private final RequestInterceptor interceptor;
 
-    MessageController(
+    SendController(
             ProduceHandler produce,
-            PollHandler poll,
-            EventController events,
-            ClaimController claims,
+            SendEventsHandler sender,
             ProduceService messages,
+            EventSendService events,
             Confirmations confirmations,
-            ResourceAccess resources,
-            RequestInterceptor interceptor) {
+            ResourceAccess resources) {
         this.produce = produce;
-        this.poll = poll;
-        this.events = events;
-        this.claims = claims;
+        this.sender = sender;
         this.messages = messages;
+        this.events = events;
         this.confirmations = confirmations;
         this.resources = resources;
-        this.interceptor = interceptor;
-    }
-
-    @Override
-    public void handle(boolean get, Route route, HttpServletRequest request, HttpServletResponse response)
-            throws Exception {
-        interceptor.preHandle(request, response, this);
-        switch (route) {
-            case MESSAGES -> {
-                if (get) {
-                    poll(request, response);
-                } else {
-                    send(request, response);
-                }
-            }
-            case DEFERRED_POLL -> {
-                if (get) {
-                    pollDeferred(request, response);
-                } else {
-                    pollDeferredAndCommit(request, response);
-                }
-            }
-            case EVENTS -> {
-                if (get) {
-                    events.read(request, response);
-                } else {
-                    events.send(request, response);
-                }
-            }
-            case CLAIM -> claims.claim(request, response);
-            case ACK -> claims.acknowledge(request, response);
-            case EXTEND -> claims.extend(request, response);
-            case RELEASE -> claims.release(request, response);
-        }
     }
 
     @Operation(hidden = true)
     @ChecksExtras
-    @PostMapping
+    @FastRoute(body = FastRoute.Body.MESSAGES)
+    @PostMapping("/messages")
     void send(HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotSupportedException {
         Topic at = resources.topic(request, AccessControl::sendMessages);
@@ -103,25 +68,13 @@ class MessageController implements MessageRequests {
 
     @Operation(hidden = true)
     @ChecksExtras
-    @GetMapping
-    void poll(HttpServletRequest request, HttpServletResponse response)
-            throws IOException, HttpMediaTypeNotAcceptableException {
-        Topic at = resources.topic(request, AccessControl::pollMessages);
-        poll.serve(at, request, response);
-    }
-
-    @Operation(hidden = true)
-    @ChecksExtras
-    @GetMapping(DEFERRED)
-    void pollDeferred(HttpServletRequest request, HttpServletResponse response) throws IOException {
-        poll.serveDeferred(resources.topic(request, AccessControl::pollMessages), false, request, response);
-    }
-
-    @Operation(hidden = true)
-    @ChecksExtras
-    @PostMapping(DEFERRED)
-    void pollDeferredAndCommit(HttpServletRequest request, HttpServletResponse response) throws IOException {
-        poll.serveDeferred(resources.topic(request, AccessControl::pollMessages), true, request, response);
+    @FastRoute(body = FastRoute.Body.EVENTS)
+    @PostMapping("/events")
+    void sendEvents(HttpServletRequest request, HttpServletResponse response) throws IOException {
+        Topic at = resources.topic(request, AccessControl::sendMessages);
+        // A client that computes partitions needs their number, also if it may not read the topic.
+        response.setIntHeader(PARTITIONS_COUNT, events.partitionsCount(at.stream(), at.topic()));
+        sender.serve(at, resources.afterWaits(request, at, AccessControl::sendMessages), request, response);
     }
 
     @Operation(
@@ -129,7 +82,7 @@ class MessageController implements MessageRequests {
             description = "Needs send_messages. With true, waits until everything appended so far is on stable"
                     + " storage. With false, does nothing, because the operating system already has the messages."
                     + " The last path segment may also be written fsync=true.")
-    @GetMapping("/flush/{partition_id}/{fsync}")
+    @GetMapping("/messages/flush/{partition_id}/{fsync}")
     void flushMessages(
             HttpServletRequest http,
             @PathVariable("partition_id") String partition,

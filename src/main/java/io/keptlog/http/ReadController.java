@@ -3,9 +3,9 @@ package io.keptlog.http;
 
 import io.keptlog.access.AccessControl;
 import io.keptlog.http.ResourceAccess.Topic;
-import io.keptlog.http.edge.MessageRequests;
+import io.keptlog.http.edge.ApiPaths;
+import io.keptlog.http.edge.FastRoute;
 import io.keptlog.http.extras.ChecksExtras;
-import io.keptlog.service.EventSendService;
 import io.swagger.v3.oas.annotations.Operation;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
@@ -17,44 +17,54 @@ import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RequestMapping;
 import org.springframework.web.bind.annotation.RestController;
 
-/** Sending and reading events. Their handlers read requests and write replies by hand, so {@code openapi-base.yaml} describes them. */
+/** Reading messages and events. Their handlers read requests and write replies by hand, so {@code openapi-base.yaml} describes them. */
 @RestController
 @ChecksExtras
-@RequestMapping(MessageRequests.TOPIC + "/events")
-class EventController {
-    private static final String PARTITIONS_COUNT = "Keptlog-Partitions-Count";
-
-    private final EventSendService events;
-    private final SendEventsHandler sender;
+@RequestMapping(ApiPaths.TOPIC)
+class ReadController {
+    private final PollHandler poll;
     private final ReadEventsHandler reader;
     private final ResourceAccess resources;
 
-    EventController(
-            EventSendService events, SendEventsHandler sender, ReadEventsHandler reader, ResourceAccess resources) {
-        this.events = events;
-        this.sender = sender;
+    ReadController(PollHandler poll, ReadEventsHandler reader, ResourceAccess resources) {
+        this.poll = poll;
         this.reader = reader;
         this.resources = resources;
     }
 
     @Operation(hidden = true)
-    @PostMapping
-    void send(HttpServletRequest request, HttpServletResponse response) throws IOException {
-        Topic at = resources.topic(request, AccessControl::sendMessages);
-        // A client that computes partitions needs their number, also if it may not read the topic.
-        response.setIntHeader(PARTITIONS_COUNT, events.partitionsCount(at.stream(), at.topic()));
-        sender.serve(at, resources.afterWaits(request, at, AccessControl::sendMessages), request, response);
+    @FastRoute
+    @GetMapping("/messages")
+    void poll(HttpServletRequest request, HttpServletResponse response)
+            throws IOException, HttpMediaTypeNotAcceptableException {
+        Topic at = resources.topic(request, AccessControl::pollMessages);
+        poll.serve(at, request, response);
     }
 
     @Operation(hidden = true)
-    @GetMapping
+    @FastRoute
+    @GetMapping(ApiPaths.DEFERRED_POLL)
+    void pollDeferred(HttpServletRequest request, HttpServletResponse response) throws IOException {
+        poll.serveDeferred(resources.topic(request, AccessControl::pollMessages), false, request, response);
+    }
+
+    @Operation(hidden = true)
+    @FastRoute
+    @PostMapping(ApiPaths.DEFERRED_POLL)
+    void pollDeferredAndCommit(HttpServletRequest request, HttpServletResponse response) throws IOException {
+        poll.serveDeferred(resources.topic(request, AccessControl::pollMessages), true, request, response);
+    }
+
+    @Operation(hidden = true)
+    @FastRoute
+    @GetMapping("/events")
     void read(HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
         reader.serve(resources.topic(request, AccessControl::pollMessages), request, response);
     }
 
     @Operation(hidden = true)
-    @GetMapping("/{partition_id}/{offset}")
+    @GetMapping("/events/{partition_id}/{offset}")
     void readPayload(
             @PathVariable("partition_id") String partition,
             @PathVariable("offset") String offset,

@@ -3,17 +3,34 @@ package io.keptlog.http.edge;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.http.server.PathContainer;
+import org.springframework.web.bind.annotation.GetMapping;
+import org.springframework.web.bind.annotation.RequestMapping;
 import org.springframework.web.util.pattern.PathPattern;
 import org.springframework.web.util.pattern.PathPatternParser;
 
 /** What it finds in a path is what Spring's own pattern finds. */
-class MessageFilterTest {
-    private static final PathPattern SPRING = PathPatternParser.defaultInstance.parse(MessageRequests.PATH);
+class FastRoutesTest {
+    private static final PathPattern SPRING = PathPatternParser.defaultInstance.parse(ApiPaths.TOPIC + "/messages");
+
+    @RequestMapping(ApiPaths.TOPIC)
+    static class Controller {
+        @FastRoute
+        @GetMapping("/messages")
+        void poll(HttpServletRequest request, HttpServletResponse response) {}
+    }
+
+    private static Map<String, String> variables(String method, String path) {
+        var route = new FastRoutes(List.of(new Controller())).find(method, path);
+        return route == null ? null : route.variables(path);
+    }
 
     private static Map<String, String> bySpring(String path) {
         var match = SPRING.matchAndExtract(PathContainer.parsePath(path));
@@ -46,13 +63,13 @@ class MessageFilterTest {
                 "/"
             })
     void aPathIsTakenApartAsSpringDoes(String path) {
-        boolean found = MessageRequests.Route.of(path) == MessageRequests.Route.MESSAGES;
-        assertThat(found ? MessageFilter.variables(path) : null).isEqualTo(bySpring(path));
+        assertThat(variables("POST", path)).isNull();
+        assertThat(variables("GET", path)).isEqualTo(bySpring(path));
     }
 
     @ParameterizedTest
     @CsvSource({"/streams/a%2Fb/topics/c/messages,a/b,c", "/streams/1/topics/%F0%9F%98%80/messages,1,😀"})
     void namesAreDecodedOnce(String path, String stream, String topic) {
-        assertThat(MessageFilter.variables(path)).isEqualTo(Map.of("stream_id", stream, "topic_id", topic));
+        assertThat(variables("GET", path)).isEqualTo(Map.of("stream_id", stream, "topic_id", topic));
     }
 }

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.edge;
+
+import java.lang.annotation.ElementType;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
+import java.lang.annotation.Target;
+
+/**
+ * Marks a controller's method that {@link MessageFilter} calls directly, without Spring's dispatcher. The method takes the request and the
+ * response, and returns nothing. Each segment of its path is either plain text or one whole variable.
+ */
+@Retention(RetentionPolicy.RUNTIME)
+@Target(ElementType.METHOD)
+public @interface FastRoute {
+    Body body() default Body.SMALL;
+
+    /** Decides which limits {@link AdmissionFilter} applies to a request's body. */
+    enum Body {
+        SMALL,
+        MESSAGES,
+        /** The handler admits the body, because the query decides how it is read. */
+        EVENTS
+    }
+}
