@@ -151,6 +151,31 @@ class ArchitectureTest {
                 .resideInAPackage("software.amazon.."));
     }
 
+    /** Shared helpers at the top of {@code service} and {@code http} know no feature. */
+    @Test
+    void theRoomsOfFeaturesHaveNoCycles() {
+        holds(slices().matching("io.keptlog.(service).(*)..").should().beFreeOfCycles());
+        holds(slices().matching("io.keptlog.(http).(*)..").should().beFreeOfCycles());
+        holds(noClasses()
+                .that()
+                .resideInAPackage("io.keptlog.service")
+                .should()
+                .dependOnClassesThat()
+                .resideInAPackage("io.keptlog.service.*"));
+        holds(noClasses()
+                .that()
+                .resideInAPackage("io.keptlog.http")
+                .should()
+                .dependOnClassesThat()
+                .resideInAnyPackage(
+                        "io.keptlog.http.send",
+                        "io.keptlog.http.read",
+                        "io.keptlog.http.groups",
+                        "io.keptlog.http.catalog",
+                        "io.keptlog.http.users",
+                        "io.keptlog.http.status"));
+    }
+
     @Test
     void thePackagesOfTheCommandLineHaveNoCycles() {
         holds(slices().matching("io.keptlog.cli.(*)..").should().beFreeOfCycles());

@@ -2,7 +2,7 @@
 package io.keptlog.access;
 
 import io.keptlog.domain.catalog.UserEntry;
-import io.keptlog.service.TokenService;
+import io.keptlog.service.users.TokenService;
 import java.security.Principal;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

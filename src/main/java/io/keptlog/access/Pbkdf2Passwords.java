@@ -3,7 +3,7 @@ package io.keptlog.access;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.service.UserService.PasswordHashing;
+import io.keptlog.service.users.UserService.PasswordHashing;
 import java.security.SecureRandom;
 import java.util.HexFormat;
 import java.util.concurrent.Semaphore;

@@ -4,7 +4,7 @@ package io.keptlog.access;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.SavedText;
-import io.keptlog.service.UserService;
+import io.keptlog.service.users.UserService;
 import java.security.SecureRandom;
 import java.util.Base64;
 import org.jspecify.annotations.Nullable;

@@ -6,7 +6,7 @@ import io.keptlog.archive.Archiver;
 import io.keptlog.archive.commit.ServerSource;
 import io.keptlog.archive.store.ArchiveUrl;
 import io.keptlog.metrics.ArchiveMeters;
-import io.keptlog.service.ArchiveService;
+import io.keptlog.service.archive.ArchiveService;
 import io.keptlog.storage.RecoveryReports;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.journal.FileCatalog;

@@ -6,7 +6,7 @@ import io.keptlog.claims.ClaimKeeper;
 import io.keptlog.claims.GroupActions;
 import io.keptlog.claims.Now;
 import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
-import io.keptlog.service.ClaimService;
+import io.keptlog.service.groups.ClaimService;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.file.BootId;
 import io.keptlog.storage.file.DataDirectory;

@@ -3,11 +3,11 @@ package io.keptlog.config;
 
 import io.keptlog.domain.PeriodicTask;
 import io.keptlog.metrics.UsageMeters;
-import io.keptlog.service.DeadLetterService;
-import io.keptlog.service.GroupReset;
-import io.keptlog.service.LagService;
-import io.keptlog.service.PartitionLags;
-import io.keptlog.service.UsageSurvey;
+import io.keptlog.service.groups.DeadLetterService;
+import io.keptlog.service.groups.GroupReset;
+import io.keptlog.service.groups.LagService;
+import io.keptlog.service.groups.PartitionLags;
+import io.keptlog.service.status.UsageSurvey;
 import io.keptlog.storage.file.DataDirectory;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.util.Optional;

@@ -7,7 +7,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.http.edge.RequestBudget;
 import io.keptlog.http.edge.TrustedProxies;
-import io.keptlog.service.UserService;
+import io.keptlog.service.users.UserService;
 import io.keptlog.storage.ConsumerLimit;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -3,7 +3,7 @@ package io.keptlog.config;
 
 import com.sun.management.OperatingSystemMXBean;
 import io.keptlog.service.Micros;
-import io.keptlog.service.StatsService.HostProbe;
+import io.keptlog.service.status.StatsService.HostProbe;
 import java.io.IOException;
 import java.io.Reader;
 import java.lang.management.ManagementFactory;

@@ -3,8 +3,8 @@ package io.keptlog.config;
 
 import io.keptlog.domain.DiskProbeResult;
 import io.keptlog.domain.HostPort;
-import io.keptlog.service.DiskProbeCache;
-import io.keptlog.service.RecoveryService;
+import io.keptlog.service.status.DiskProbeCache;
+import io.keptlog.service.status.RecoveryService;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.Locale;

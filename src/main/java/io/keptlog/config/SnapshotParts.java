@@ -2,10 +2,10 @@
 package io.keptlog.config;
 
 import com.sun.management.HotSpotDiagnosticMXBean;
-import io.keptlog.service.RecoveryService;
-import io.keptlog.service.SnapshotService.Content;
-import io.keptlog.service.SnapshotService.Part;
-import io.keptlog.service.StatsService;
+import io.keptlog.service.status.RecoveryService;
+import io.keptlog.service.status.SnapshotService.Content;
+import io.keptlog.service.status.SnapshotService.Part;
+import io.keptlog.service.status.StatsService;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.io.Writer;

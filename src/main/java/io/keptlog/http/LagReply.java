@@ -10,7 +10,7 @@ public record LagReply(
         @Schema(description = "Whether messages that are due for deletion are kept for it.") boolean holdsBackRetention,
         @Schema(description = "False if a partition could not be asked in time; the counts may then be too low.")
                 boolean complete) {
-    static LagReply of(Lag lag) {
+    public static LagReply of(Lag lag) {
         return new LagReply(lag.messages(), lag.seconds(), lag.holdsBackRetention(), lag.complete());
     }
 }

@@ -6,7 +6,7 @@ import io.keptlog.access.Caller;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.http.edge.RequestId;
-import io.keptlog.service.ClientRegistry;
+import io.keptlog.service.status.ClientRegistry;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.util.Optional;

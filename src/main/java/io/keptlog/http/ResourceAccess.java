@@ -4,7 +4,7 @@ package io.keptlog.http;
 import io.keptlog.access.AccessControl;
 import io.keptlog.access.Authenticator;
 import io.keptlog.domain.Identifier;
-import io.keptlog.service.CatalogService;
+import io.keptlog.service.catalog.CatalogService;
 import jakarta.servlet.http.HttpServletRequest;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -19,7 +19,7 @@ import org.springframework.web.servlet.HandlerMapping;
  * could belong to another one a moment later.
  */
 @Component
-class ResourceAccess {
+public class ResourceAccess {
     /** A request that took no longer has not waited. */
     private static final long FRESH_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
@@ -34,15 +34,15 @@ class ResourceAccess {
     }
 
     /** A topic that does not exist keeps its name. */
-    record Topic(Identifier stream, Identifier topic) {}
+    public record Topic(Identifier stream, Identifier topic) {}
 
     /** A method of AccessControl, such as {@code AccessControl::readTopic}. */
-    interface TopicCheck {
+    public interface TopicCheck {
         void check(AccessControl access, int streamId, int topicId);
     }
 
     /** The variables of the path that Spring has matched are cheaper than converted parameters. */
-    Topic topic(HttpServletRequest request, TopicCheck check) {
+    public Topic topic(HttpServletRequest request, TopicCheck check) {
         if (request.getAttribute(HandlerMapping.URI_TEMPLATE_VARIABLES_ATTRIBUTE) instanceof Map<?, ?> variables
                 && variables.get("stream_id") instanceof String stream
                 && variables.get("topic_id") instanceof String topic) {
@@ -51,7 +51,7 @@ class ResourceAccess {
         throw new IllegalStateException("the path of this request names no topic");
     }
 
-    Topic topic(Topic named, TopicCheck check) {
+    public Topic topic(Topic named, TopicCheck check) {
         int streamId = catalog.streamId(named.stream());
         int topicId = catalog.topicId(streamId, named.topic());
         check.check(access, streamId, topicId);
@@ -59,7 +59,7 @@ class ResourceAccess {
     }
 
     /** @param check a method of AccessControl, such as {@code AccessControl::readStream} */
-    Identifier stream(String text, ObjIntConsumer<AccessControl> check) {
+    public Identifier stream(String text, ObjIntConsumer<AccessControl> check) {
         Identifier stream = Identifier.parse(text, "stream_id");
         int number = catalog.streamId(stream);
         check.accept(access, number);
@@ -76,7 +76,7 @@ class ResourceAccess {
      * For a request that has waited: checks its credentials and its permission as if it had just arrived. Meanwhile a token may have been
      * deleted, a permission withdrawn or a topic deleted.
      */
-    void again(HttpServletRequest request, Topic topic, TopicCheck check) {
+    public void again(HttpServletRequest request, Topic topic, TopicCheck check) {
         authenticator.recheck(
                 request.getHeader(HttpHeaders.AUTHORIZATION), request.getRemoteAddr(), () -> topic(topic, check));
     }
@@ -85,7 +85,7 @@ class ResourceAccess {
      * For a request that may wait: returns what it must run before it goes on. That calls {@link #again} if the last check is old, and
      * otherwise only reads the clock. Used by one thread.
      */
-    Runnable afterWaits(HttpServletRequest request, Topic topic, TopicCheck check) {
+    public Runnable afterWaits(HttpServletRequest request, Topic topic, TopicCheck check) {
         return new Runnable() {
             private long checkedNanos = System.nanoTime();
 

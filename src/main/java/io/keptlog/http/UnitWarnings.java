@@ -6,7 +6,7 @@ import jakarta.servlet.http.HttpServletResponse;
 import java.util.concurrent.TimeUnit;
 
 /** Warns of numbers that are valid as microseconds but were probably meant in another unit. */
-final class UnitWarnings {
+public final class UnitWarnings {
     /** In seconds, this is the year 2001. */
     private static final long SECONDS_FROM = 1_000_000_000L;
     /** In milliseconds 1973, in seconds 5138. */
@@ -20,7 +20,7 @@ final class UnitWarnings {
 
     private UnitWarnings() {}
 
-    static void expiry(HttpServletResponse response, String field, long micros) {
+    public static void expiry(HttpServletResponse response, String field, long micros) {
         if (micros > 0 && micros < TimeUnit.SECONDS.toMicros(1)) {
             Warnings.add(
                     response,
@@ -30,7 +30,7 @@ final class UnitWarnings {
         }
     }
 
-    static void timestamp(HttpServletResponse response, long micros) {
+    public static void timestamp(HttpServletResponse response, long micros) {
         if (micros >= SECONDS_FROM && micros < MICROS_FROM) {
             unit(response, micros < MILLIS_FROM ? "seconds" : "milliseconds");
         } else if (micros >= NANOS_FROM && micros < NANOS_TO) {

@@ -16,21 +16,21 @@ import org.jspecify.annotations.Nullable;
  * Numbers, flags and sizes as requests and replies write them. A number in a path, query or header consists of ASCII digits only; anything
  * else is refused with 400, never rounded or cut off. A u64 uses all 64 bits of a long: compare with {@link Long#compareUnsigned}.
  */
-final class WireValues {
+public final class WireValues {
     private static final long U32_MAX = 0xFFFF_FFFFL;
     private static final int U64_MAX_DIGITS = 20;
     private static final String[] SIZE_UNITS = {"B", "KB", "MB", "GB", "TB", "PB", "EB"};
 
     private WireValues() {}
 
-    static long u32(@Nullable String text, String field, long absent) {
+    public static long u32(@Nullable String text, String field, long absent) {
         return text == null ? absent : u32(text, field);
     }
 
     /**
      * @throws KeptlogException INVALID_FORMAT naming the field
      */
-    static long u32(String text, String field) {
+    public static long u32(String text, String field) {
         long value = text.length() > U64_MAX_DIGITS ? -1 : number(text, field, U32_MAX);
         if (value < 0 || value > U32_MAX) {
             throw notANumber(field, U32_MAX);
@@ -38,14 +38,14 @@ final class WireValues {
         return value;
     }
 
-    static long u64(@Nullable String text, String field, long absent) {
+    public static long u64(@Nullable String text, String field, long absent) {
         return text == null ? absent : u64(text, field);
     }
 
     /**
      * @throws KeptlogException INVALID_FORMAT naming the field
      */
-    static long u64(String text, String field) {
+    public static long u64(String text, String field) {
         return number(text, field, -1);
     }
 
@@ -71,7 +71,7 @@ final class WireValues {
      * @param text null = false
      * @throws KeptlogException INVALID_COMMAND naming the field
      */
-    static boolean flag(@Nullable String text, String field) {
+    public static boolean flag(@Nullable String text, String field) {
         return switch (text) {
             case null -> false;
             case "false" -> false;
@@ -82,12 +82,12 @@ final class WireValues {
     }
 
     /** An enum's value as replies name it. */
-    static String word(Enum<?> value) {
+    public static String word(Enum<?> value) {
         return value.name().toLowerCase(Locale.ROOT);
     }
 
     /** A size for people, such as {@code 0 B} or {@code 1.2 MB}: decimal units, at most two decimal places. */
-    static String size(long bytes) {
+    public static String size(long bytes) {
         int unit = 0;
         double shown = bytes;
         while (shown >= 1000 && unit < SIZE_UNITS.length - 1) {
@@ -117,7 +117,7 @@ final class WireValues {
         }
 
         /** By key; a null value means the same as an absent key. */
-        static Map<String, String> texts(@Nullable Map<String, @Nullable OptionText> options) {
+        public static Map<String, String> texts(@Nullable Map<String, @Nullable OptionText> options) {
             Map<String, String> texts = new LinkedHashMap<>();
             if (options != null) {
                 options.forEach((key, value) -> {

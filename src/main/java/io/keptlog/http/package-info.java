@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** The HTTP API: one controller for each resource, with its requests and replies. Produce and poll have handlers of their own. */
+/** The HTTP API. Each feature has a package with its controllers; this one has what they share. */
 @NullMarked
 package io.keptlog.http;
 

@@ -19,18 +19,18 @@ import org.jspecify.annotations.Nullable;
  * Finds the stream, topic, partition or group that a request names, and checks the names of new ones. What is missing or invalid is
  * reported with the error that the API defines for it.
  */
-final class CatalogLookup {
+public final class CatalogLookup {
     private CatalogLookup() {}
 
     /** How a missing stream, topic or group is reported. */
-    enum Missing {
+    public enum Missing {
         /** With the code for its kind and the member that named it. */
         SPECIFIC,
         /** As a plain {@code not_found}: most reads do this. */
         PLAIN
     }
 
-    static StreamEntry stream(CatalogState state, Identifier stream, Missing missing) {
+    public static StreamEntry stream(CatalogState state, Identifier stream, Missing missing) {
         StreamEntry found = state.findStream(stream);
         if (found == null) {
             throw new KeptlogException(
@@ -41,7 +41,7 @@ final class CatalogLookup {
         return found;
     }
 
-    static TopicEntry topic(CatalogState state, Identifier stream, Identifier topic, Missing missing) {
+    public static TopicEntry topic(CatalogState state, Identifier stream, Identifier topic, Missing missing) {
         StreamEntry parent = stream(state, stream, missing);
         TopicEntry found = parent.findTopic(topic);
         if (found == null) {
@@ -54,12 +54,12 @@ final class CatalogLookup {
     }
 
     /** @param partitionId unsigned 32-bit number */
-    static PartitionSpec partition(
+    public static PartitionSpec partition(
             CatalogState state, Identifier stream, Identifier topic, long partitionId, Missing missing) {
         return partition(topic(state, stream, topic, missing), partitionId);
     }
 
-    static PartitionSpec partition(TopicEntry topic, long partitionId) {
+    public static PartitionSpec partition(TopicEntry topic, long partitionId) {
         if (partitionId < 0 || partitionId >= topic.partitions().size()) {
             throw new KeptlogException(
                     ErrorCode.PARTITION_NOT_FOUND,
@@ -77,7 +77,7 @@ final class CatalogLookup {
      * @return the partition; a later incarnation if another server has created it since
      * @throws KeptlogException HISTORY_UNAVAILABLE
      */
-    static PartitionSpec meant(Catalog catalog, PartitionSpec partition, @Nullable PartitionContext context) {
+    public static PartitionSpec meant(Catalog catalog, PartitionSpec partition, @Nullable PartitionContext context) {
         if (context == null || context.names(partition)) {
             return partition;
         }
@@ -93,7 +93,7 @@ final class CatalogLookup {
         return latest;
     }
 
-    static @Nullable GroupEntry findGroup(TopicEntry topic, Identifier group) {
+    public static @Nullable GroupEntry findGroup(TopicEntry topic, Identifier group) {
         return switch (group) {
             case Identifier.Numeric n -> n.value() > Integer.MAX_VALUE
                     ? null
@@ -105,7 +105,7 @@ final class CatalogLookup {
         };
     }
 
-    static GroupEntry group(TopicEntry topic, Identifier group, Missing missing) {
+    public static GroupEntry group(TopicEntry topic, Identifier group, Missing missing) {
         GroupEntry found = findGroup(topic, group);
         if (found == null) {
             throw new KeptlogException(
@@ -132,7 +132,7 @@ final class CatalogLookup {
      *
      * @param invalid the error code for an invalid name of this kind
      */
-    static void requireName(String name, ErrorCode invalid) {
+    public static void requireName(String name, ErrorCode invalid) {
         int bytes = name.getBytes(StandardCharsets.UTF_8).length;
         if (bytes < 1 || bytes > Limits.NAME_MAX_BYTES) {
             throw new KeptlogException(

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * One reader. It watches one log at a time and sleeps until that log changes, the server stops, or another thread wakes it. Only the
  * reading thread may use it, except for {@link #wake}.
  */
-final class LiveReader implements AutoCloseable {
+public final class LiveReader implements AutoCloseable {
     private final Consumer<LiveReader> closed;
     private final BooleanSupplier stopping;
     private final Runnable alsoWake;
@@ -29,11 +29,11 @@ final class LiveReader implements AutoCloseable {
         this.closed = closed;
     }
 
-    boolean isStopping() {
+    public boolean isStopping() {
         return stopping.getAsBoolean();
     }
 
-    void watch(PartitionLog log, Visibility visibility) {
+    public void watch(PartitionLog log, Visibility visibility) {
         TailWatch wanted = log.watch(visibility);
         if (wanted != watch) {
             unwatch();
@@ -43,19 +43,19 @@ final class LiveReader implements AutoCloseable {
     }
 
     /** Call this before the last read that precedes a sleep: every later change of the log ends that sleep. */
-    void arm() {
+    public void arm() {
         if (watch != null) {
             watch.arm();
         }
     }
 
     /** Returns at once if the reader was woken since the last sleep. */
-    void sleep(long nanos) {
+    public void sleep(long nanos) {
         Deadline.inNanos(nanos).tryAcquire(wakes);
         wakes.drainPermits();
     }
 
-    void wake() {
+    public void wake() {
         wakes.release();
         alsoWake.run();
     }

@@ -35,7 +35,7 @@ public final class OpenLogs {
      * @throws KeptlogException PARTITION_NOT_FOUND if this incarnation was deleted or could not be opened, or the code {@code timeoutCode}: nothing
      *     changed
      */
-    PartitionLog require(PartitionSpec spec, Deadline deadline, ErrorCode timeoutCode) {
+    public PartitionLog require(PartitionSpec spec, Deadline deadline, ErrorCode timeoutCode) {
         PartitionLog log = find(spec, deadline, timeoutCode);
         if (log == null) {
             throw new KeptlogException(
@@ -48,7 +48,7 @@ public final class OpenLogs {
 
     /** The same; null instead of PARTITION_NOT_FOUND. */
     @Nullable
-    PartitionLog find(PartitionSpec spec, Deadline deadline, ErrorCode timeoutCode) {
+    public PartitionLog find(PartitionSpec spec, Deadline deadline, ErrorCode timeoutCode) {
         PartitionLog log = findNow(spec);
         if (log != null) {
             return log;
@@ -69,7 +69,7 @@ public final class OpenLogs {
 
     /** Null if the log is not open, or too damaged to be opened. */
     @Nullable
-    LogStatus statusNow(PartitionSpec spec) {
+    public LogStatus statusNow(PartitionSpec spec) {
         PartitionLog log = findNow(spec);
         try {
             return log == null ? null : log.status();
@@ -82,12 +82,12 @@ public final class OpenLogs {
     }
 
     /** From now on requests for these partitions wait until {@link #opened}. */
-    void opening(List<PartitionSpec> specs) {
+    public void opening(List<PartitionSpec> specs) {
         specs.forEach(s -> opening.putIfAbsent(s.incarnation(), new CountDownLatch(1)));
     }
 
     /** The logs are open, or were given up: nobody waits for them any longer. */
-    void opened(List<PartitionSpec> specs) {
+    public void opened(List<PartitionSpec> specs) {
         for (PartitionSpec spec : specs) {
             CountDownLatch opened = opening.remove(spec.incarnation());
             if (opened != null) {

@@ -51,7 +51,7 @@ public final class WaitingClients {
      *
      * @param wake runs when the server stops; a reader that waits in its own way checks {@link LiveReader#isStopping} before each wait
      */
-    LiveReader admit(int userId, Runnable wake) {
+    public LiveReader admit(int userId, Runnable wake) {
         if (readers.incrementAndGet() > readersMax) {
             readers.decrementAndGet();
             throw KeptlogException.retryable(

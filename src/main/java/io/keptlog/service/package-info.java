@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** Use cases: produce, poll, offsets, catalog; the background work. Knows no HTTP, JSON or files. */
+/** Use cases and background work, with a package for each feature; this one has what they share. Knows no HTTP, JSON or files. */
 @NullMarked
 package io.keptlog.service;
 

@@ -11,7 +11,7 @@ import static org.mockito.Mockito.when;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
-import io.keptlog.service.UserService;
+import io.keptlog.service.users.UserService;
 import java.time.InstantSource;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;

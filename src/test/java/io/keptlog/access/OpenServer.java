@@ -2,7 +2,7 @@
 package io.keptlog.access;
 
 import io.keptlog.Keptlog;
-import io.keptlog.service.UserService;
+import io.keptlog.service.users.UserService;
 import jakarta.servlet.Filter;
 import java.util.Objects;
 import org.springframework.beans.factory.ObjectProvider;

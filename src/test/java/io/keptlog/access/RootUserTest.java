@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.keptlog.service.UserService;
+import io.keptlog.service.users.UserService;
 import io.keptlog.storage.InMemoryCatalog;
 import java.time.InstantSource;
 import org.junit.jupiter.api.Test;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.access.Pbkdf2Passwords;
 import io.keptlog.cli.Commands;
-import io.keptlog.service.UserService;
+import io.keptlog.service.users.UserService;
 import java.io.ByteArrayInputStream;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;

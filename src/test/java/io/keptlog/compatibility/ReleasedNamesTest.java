@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.config.KeptlogProperties;
 import io.keptlog.http.ServerTest;
-import io.keptlog.service.ClusterStreamOptions;
+import io.keptlog.service.catalog.ClusterStreamOptions;
 import io.keptlog.system.harness.Client;
 import java.io.IOException;
 import java.lang.reflect.RecordComponent;

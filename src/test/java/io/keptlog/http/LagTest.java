@@ -4,7 +4,7 @@ package io.keptlog.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.keptlog.service.RetentionService;
+import io.keptlog.service.retention.RetentionService;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.WorkGroup;

@@ -3,7 +3,7 @@ package io.keptlog.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.keptlog.service.RetentionService;
+import io.keptlog.service.retention.RetentionService;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import org.junit.jupiter.api.Test;

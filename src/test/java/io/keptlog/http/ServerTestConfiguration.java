@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http;
 
-import io.keptlog.service.UserService.PasswordHashing;
+import io.keptlog.service.users.UserService.PasswordHashing;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import java.net.URI;
@@ -44,7 +44,7 @@ public class ServerTestConfiguration {
     }
 
     /** Calls the server in this JVM, as if from this address. */
-    static Client.Transport transport(MockMvc mvc, String address) {
+    public static Client.Transport transport(MockMvc mvc, String address) {
         return (method, path, body, headers) -> {
             var request = MockMvcRequestBuilders.request(HttpMethod.valueOf(method), URI.create(path))
                     .remoteAddress(address)

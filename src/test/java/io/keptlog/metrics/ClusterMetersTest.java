@@ -10,7 +10,7 @@ import io.keptlog.domain.ClusterView.BrokerStatus;
 import io.keptlog.domain.DepthReport.DepthCounts;
 import io.keptlog.domain.DepthReport.StreamDepth;
 import io.keptlog.domain.Durability;
-import io.keptlog.service.FakeReplication;
+import io.keptlog.service.status.FakeReplication;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import java.nio.file.Files;

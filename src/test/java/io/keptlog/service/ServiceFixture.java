@@ -10,10 +10,19 @@ import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
 import io.keptlog.durability.DurabilityStrategy.PersistedStrategy;
 import io.keptlog.durability.DurabilityStrategy.ReplicatedStrategy;
-import io.keptlog.service.CatalogService.TopicView;
-import io.keptlog.service.ProduceService.Partitioning;
-import io.keptlog.service.TopicOption.TopicSettings;
-import io.keptlog.service.UserService.PasswordHashing;
+import io.keptlog.service.archive.ArchiveService;
+import io.keptlog.service.catalog.CatalogService;
+import io.keptlog.service.catalog.CatalogService.TopicView;
+import io.keptlog.service.catalog.DeletionWorker;
+import io.keptlog.service.catalog.PartitionCreator;
+import io.keptlog.service.catalog.TopicOption.TopicSettings;
+import io.keptlog.service.groups.GroupService;
+import io.keptlog.service.read.OffsetService;
+import io.keptlog.service.read.PollService;
+import io.keptlog.service.retention.RetentionService;
+import io.keptlog.service.send.ProduceService;
+import io.keptlog.service.send.ProduceService.Partitioning;
+import io.keptlog.service.users.UserService.PasswordHashing;
 import io.keptlog.storage.InMemoryCatalog;
 import io.keptlog.storage.InMemoryOffsetStore;
 import io.keptlog.storage.InMemoryPartitionLog;
@@ -29,7 +38,7 @@ import java.util.concurrent.atomic.AtomicReference;
 
 /** All use cases over doubles in memory, with a clock that tests turn by hand. */
 public final class ServiceFixture {
-    static final int GROUPS_PER_TOPIC = 20;
+    public static final int GROUPS_PER_TOPIC = 20;
     public static final Duration TIMEOUT = Duration.ofSeconds(5);
     /** Stores passwords as they are, because hashing them is slow. */
     public static final PasswordHashing NO_HASHING = new PasswordHashing() {

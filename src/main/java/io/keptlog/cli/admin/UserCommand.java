@@ -16,7 +16,7 @@ import io.keptlog.cli.terminal.Table;
 import io.keptlog.client.internal.ServerRefused;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.Permissions;
-import io.keptlog.service.UserService;
+import io.keptlog.service.users.UserService;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.HttpURLConnection;

@@ -2,7 +2,7 @@
 package io.keptlog.cli.client;
 
 import io.keptlog.client.KeptlogClient;
-import io.keptlog.service.TokenService;
+import io.keptlog.service.users.TokenService;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.List;

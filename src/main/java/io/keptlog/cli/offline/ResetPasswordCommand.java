@@ -12,7 +12,7 @@ import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.StoreObserver;
 import io.keptlog.domain.catalog.UserEntry;
-import io.keptlog.service.UserService;
+import io.keptlog.service.users.UserService;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.DataDirectory.DataDirectoryException;

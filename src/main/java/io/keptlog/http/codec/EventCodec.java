@@ -6,7 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.http.codec.EventForm.Split;
 import io.keptlog.http.codec.MessageIds.RandomIds;
-import io.keptlog.service.EventSink;
+import io.keptlog.service.send.EventSink;
 import java.io.ByteArrayInputStream;
 import java.io.FilterInputStream;
 import java.io.IOException;

@@ -10,7 +10,7 @@ import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.EventAttributes.Header;
 import io.keptlog.domain.message.RecordReader;
-import io.keptlog.service.EventPage.PartitionGap;
+import io.keptlog.service.read.EventPage.PartitionGap;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;

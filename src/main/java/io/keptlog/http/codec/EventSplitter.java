@@ -7,7 +7,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.http.codec.EventForm.Split;
 import io.keptlog.http.codec.MessageIds.RandomIds;
-import io.keptlog.service.EventSink;
+import io.keptlog.service.send.EventSink;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 

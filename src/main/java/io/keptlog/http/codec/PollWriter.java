@@ -14,7 +14,7 @@ import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.domain.message.Slice.RecordRun;
 import io.keptlog.domain.message.UserHeaderForms;
-import io.keptlog.service.PollService.Polled;
+import io.keptlog.service.read.PollService.Polled;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.lang.foreign.MemorySegment;

@@ -11,7 +11,7 @@ import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.RecordLayout;
 import io.keptlog.http.codec.MessageIds.RandomIds;
 import io.keptlog.service.Micros;
-import io.keptlog.service.ProduceService.Partitioning;
+import io.keptlog.service.send.ProduceService.Partitioning;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.InstantSource;

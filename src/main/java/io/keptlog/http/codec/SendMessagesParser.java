@@ -12,7 +12,7 @@ import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.HeaderKind;
 import io.keptlog.http.codec.MessageIds.RandomIds;
-import io.keptlog.service.ProduceService.Partitioning;
+import io.keptlog.service.send.ProduceService.Partitioning;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;

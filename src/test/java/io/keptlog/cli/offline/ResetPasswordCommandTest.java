@@ -8,7 +8,7 @@ import io.keptlog.cli.Commands;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.domain.StoreObserver;
 import io.keptlog.domain.catalog.UserEntry;
-import io.keptlog.service.UserService;
+import io.keptlog.service.users.UserService;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.journal.FileCatalog;

@@ -11,7 +11,7 @@ import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.RecordRun;
 import io.keptlog.http.codec.MessageIds.RandomIds;
 import io.keptlog.http.codec.ProduceCodec.ProduceBody;
-import io.keptlog.service.PollService.Polled;
+import io.keptlog.service.read.PollService.Polled;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.OutputStream;

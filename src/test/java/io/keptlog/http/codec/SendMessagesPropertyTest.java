@@ -8,7 +8,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.http.codec.ProduceCodec.ProduceBody;
-import io.keptlog.service.ProduceService.Partitioning;
+import io.keptlog.service.send.ProduceService.Partitioning;
 import java.io.ByteArrayInputStream;
 import java.math.BigInteger;
 import java.time.Instant;

@@ -1,0 +1,6 @@
+// SPDX-License-Identifier: Apache-2.0
+/** Streams, topics, partitions and their options. */
+@NullMarked
+package io.keptlog.http.catalog;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,275 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.groups;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import io.keptlog.access.AccessControl;
+import io.keptlog.domain.Durability.Evidence;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
+import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.Settled;
+import io.keptlog.http.ResourceAccess;
+import io.keptlog.http.ResourceAccess.Topic;
+import io.keptlog.http.WireValues;
+import io.keptlog.http.WireValues.OptionText;
+import io.keptlog.http.edge.ApiPaths;
+import io.keptlog.http.edge.FastRoute;
+import io.keptlog.http.extras.ChecksExtras;
+import io.keptlog.http.extras.Extras;
+import io.keptlog.http.extras.StrictBody;
+import io.keptlog.http.extras.Warnings;
+import io.keptlog.service.groups.ClaimService;
+import io.keptlog.service.groups.ClaimService.GroupName;
+import io.keptlog.service.groups.ClaimService.Receipt;
+import io.keptlog.service.groups.GroupOption;
+import io.swagger.v3.oas.annotations.Operation;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.CharBuffer;
+import java.nio.charset.CodingErrorAction;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.springframework.http.MediaType;
+import org.springframework.web.HttpMediaTypeNotAcceptableException;
+import org.springframework.web.bind.annotation.PostMapping;
+import org.springframework.web.bind.annotation.RequestMapping;
+import org.springframework.web.bind.annotation.RestController;
+import org.springframework.web.servlet.HandlerMapping;
+import tools.jackson.databind.json.JsonMapper;
+
+/** What workers and operators say about claims. The bodies are JSON whatever their content type says, so {@code openapi-base.yaml} describes the routes. */
+@RestController
+@ChecksExtras
+@RequestMapping(ApiPaths.GROUP)
+class ClaimController {
+    private static final Extras.Known NO_PARAMETERS = new Extras.Known(Set.of(), List.of());
+    private static final String OFFSETS = "offsets";
+
+    private final ClaimService claims;
+    private final ClaimHandler handler;
+    private final AccessControl access;
+    private final ResourceAccess resources;
+    private final JsonMapper mapper;
+
+    ClaimController(
+            ClaimService claims,
+            ClaimHandler handler,
+            AccessControl access,
+            ResourceAccess resources,
+            JsonMapper mapper) {
+        this.claims = claims;
+        this.handler = handler;
+        this.access = access;
+        this.resources = resources;
+        this.mapper = mapper;
+    }
+
+    @Operation(hidden = true)
+    @FastRoute
+    @PostMapping("/claims")
+    void claim(HttpServletRequest request, HttpServletResponse response)
+            throws IOException, HttpMediaTypeNotAcceptableException {
+        GroupName group = group(request, AccessControl::pollMessages);
+        StrictBody.object(request, mapper, List.of(), ClaimHandler::parameters);
+        handler.serve(group, request, response);
+    }
+
+    record Ack(@Nullable List<@Nullable Long> offsets) {}
+
+    @Operation(hidden = true)
+    @FastRoute
+    @PostMapping("/claims/{claim_id}/ack")
+    void acknowledge(HttpServletRequest request, HttpServletResponse response) throws IOException {
+        GroupName group = group(request, AccessControl::pollMessages);
+        List<Long> offsets = offsets(body(request, Ack.class, OFFSETS).offsets());
+        int userId = access.caller().userId();
+        reply(
+                response,
+                claims.settle(
+                        group,
+                        variable(request, "claim_id"),
+                        token -> new ClaimCall.Acknowledge(userId, token, offsets)));
+    }
+
+    record Extend(@Nullable OptionText lease) {}
+
+    @Operation(hidden = true)
+    @FastRoute
+    @PostMapping("/claims/{claim_id}/extend")
+    void extend(HttpServletRequest request, HttpServletResponse response) throws IOException {
+        GroupName group = group(request, AccessControl::pollMessages);
+        OptionText lease = body(request, Extend.class, "lease").lease();
+        Long leaseMillis = ClaimHandler.leaseMillis(lease == null ? null : lease.text());
+        int userId = access.caller().userId();
+        reply(
+                response,
+                claims.settle(
+                        group,
+                        variable(request, "claim_id"),
+                        token -> new ClaimCall.Extend(userId, token, leaseMillis)));
+    }
+
+    record Release(
+            @Nullable String outcome,
+            @Nullable List<@Nullable Long> offsets,
+            @Nullable OptionText delay,
+            @Nullable String reason) {}
+
+    @Operation(hidden = true)
+    @FastRoute
+    @PostMapping("/claims/{claim_id}/release")
+    void release(HttpServletRequest request, HttpServletResponse response) throws IOException {
+        GroupName group = group(request, AccessControl::pollMessages);
+        Release body = body(request, Release.class, "outcome", OFFSETS, "delay", "reason");
+        Outcome outcome = outcome(Objects.requireNonNullElse(body.outcome(), "retry"));
+        List<Long> offsets = offsets(body.offsets());
+        if (body.delay() != null && outcome == Outcome.REJECT) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "'delay' cannot be combined with reject, which makes a dead letter at once.",
+                    "delay");
+        }
+        Long delayMillis = body.delay() == null
+                ? null
+                : Long.valueOf(GroupOption.millis(
+                        body.delay().text(), "delay", 0, GroupOptions.PAUSE_MAX_MILLIS, ErrorCode.INVALID_FORMAT));
+        String reason = reason(body.reason(), response);
+        int userId = access.caller().userId();
+        reply(
+                response,
+                claims.settle(
+                        group,
+                        variable(request, "claim_id"),
+                        token -> new ClaimCall.Release(userId, token, outcome, offsets, delayMillis, reason)));
+    }
+
+    @Operation(hidden = true)
+    @PostMapping("/blocked/{partition_id}/{offset}/retry")
+    void retryBlockedMessage(HttpServletRequest request, HttpServletResponse response) throws IOException {
+        unblock(false, request, response);
+    }
+
+    @Operation(hidden = true)
+    @PostMapping("/blocked/{partition_id}/{offset}/skip")
+    void skipBlockedMessage(HttpServletRequest request, HttpServletResponse response) throws IOException {
+        unblock(true, request, response);
+    }
+
+    private void unblock(boolean skip, HttpServletRequest request, HttpServletResponse response) throws IOException {
+        GroupName group = group(request, AccessControl::manageTopic);
+        StrictBody.object(request, mapper, List.of(), List::of);
+        Extras.refuseAll(request, NO_PARAMETERS);
+        long partitionId = WireValues.u32(variable(request, "partition_id"), "partition_id");
+        long offset = WireValues.u64(variable(request, "offset"), "offset");
+        // No partition ever has 2^63 messages.
+        reply(
+                response,
+                claims.unblock(group, partitionId, new ClaimCall.Unblock(offset < 0 ? Long.MAX_VALUE : offset, skip)));
+    }
+
+    private GroupName group(HttpServletRequest request, ResourceAccess.TopicCheck check) {
+        Topic at = resources.topic(request, check);
+        return new GroupName(at.stream(), at.topic(), Identifier.parse(variable(request, "group_id"), "group_id"));
+    }
+
+    private static String variable(HttpServletRequest request, String name) {
+        if (request.getAttribute(HandlerMapping.URI_TEMPLATE_VARIABLES_ATTRIBUTE) instanceof Map<?, ?> all
+                && all.get(name) instanceof String value) {
+            return value;
+        }
+        throw new IllegalStateException("the path of this request has no " + name);
+    }
+
+    private <T> T body(HttpServletRequest request, Class<T> type, String... members) throws IOException {
+        T body = StrictBody.read(request, mapper, type, List.of(members), List::of);
+        Extras.refuseAll(request, NO_PARAMETERS);
+        return body;
+    }
+
+    private static @Nullable List<Long> offsets(@Nullable List<@Nullable Long> sent) {
+        if (sent == null) {
+            return null;
+        }
+        if (sent.size() > ClaimCall.MESSAGES_MAX || sent.stream().anyMatch(offset -> offset == null || offset < 0)) {
+            throw new KeptlogException(
+                    ErrorCode.INVALID_FORMAT,
+                    "'offsets' must list at most " + ClaimCall.MESSAGES_MAX + " offsets of the claim's messages.",
+                    OFFSETS);
+        }
+        return sent.stream().map(Objects::requireNonNull).toList();
+    }
+
+    private static Outcome outcome(String text) {
+        return switch (text.toLowerCase(Locale.ROOT)) {
+            case "retry" -> Outcome.RETRY;
+            case "return" -> Outcome.RETURN;
+            case "reject" -> Outcome.REJECT;
+            default -> throw new KeptlogException(
+                    ErrorCode.INVALID_FORMAT, "'outcome' must be retry, return or reject.", "outcome");
+        };
+    }
+
+    /** A long reason is cut rather than refused: a worker that reports a stack trace must still get rid of its message. */
+    private static @Nullable String reason(@Nullable String sent, HttpServletResponse response) {
+        if (sent == null || sent.isEmpty()) {
+            return null;
+        }
+        CharBuffer rest = CharBuffer.wrap(sent);
+        ByteBuffer kept = ByteBuffer.allocate(ClaimCall.REASON_MAX_BYTES);
+        if (StandardCharsets.UTF_8
+                .newEncoder()
+                .onMalformedInput(CodingErrorAction.REPLACE)
+                .encode(rest, kept, true)
+                .isOverflow()) {
+            Warnings.add(
+                    response,
+                    "reason_cut",
+                    "Only the first " + ClaimCall.REASON_MAX_BYTES + " bytes of 'reason' are kept.");
+        }
+        return new String(kept.array(), 0, kept.position(), StandardCharsets.UTF_8);
+    }
+
+    /** Also to a worker that accepts only octet streams, because it sends the same headers as with its claim. */
+    private void reply(HttpServletResponse response, Receipt receipt) throws IOException {
+        byte[] json = mapper.writeValueAsBytes(ReceiptReply.of(receipt));
+        response.setContentType(MediaType.APPLICATION_JSON_VALUE);
+        response.setContentLength(json.length);
+        response.getOutputStream().write(json);
+    }
+
+    record ReceiptReply(
+            int partitionId,
+            int messages,
+            @Nullable Long storedOffset,
+            @JsonInclude(JsonInclude.Include.NON_DEFAULT) long leaseMs,
+            String durability,
+            String storedIn,
+            int copies,
+            @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Long ledgerId,
+            @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Long entryId) {
+        static ReceiptReply of(Receipt receipt) {
+            Settled settled = receipt.settled();
+            Evidence evidence = settled.evidence();
+            return new ReceiptReply(
+                    receipt.partitionId(),
+                    settled.messages(),
+                    settled.storedOffset() < 0 ? null : Long.valueOf(settled.storedOffset()),
+                    settled.leaseMillis(),
+                    evidence.durability().wireName(),
+                    WireValues.word(evidence.storedIn()),
+                    evidence.copies(),
+                    evidence.ledgerId(),
+                    evidence.entryId());
+        }
+    }
+}

@@ -1,0 +1,271 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.groups;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.common.base.Utf8;
+import io.keptlog.access.AccessControl;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Quantities;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
+import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.domain.message.RecordReader;
+import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.http.ResourceAccess;
+import io.keptlog.http.ResourceAccess.Topic;
+import io.keptlog.http.WireValues;
+import io.keptlog.http.codec.EventWriter;
+import io.keptlog.http.edge.Accept;
+import io.keptlog.http.edge.ClosedByClient;
+import io.keptlog.http.edge.RequestBudget;
+import io.keptlog.http.extras.Extras;
+import io.keptlog.http.extras.Setting;
+import io.keptlog.http.extras.Warnings;
+import io.keptlog.http.read.PollHandler;
+import io.keptlog.http.read.ReadEventsHandler;
+import io.keptlog.service.groups.ClaimService;
+import io.keptlog.service.groups.ClaimService.ClaimRequest;
+import io.keptlog.service.groups.ClaimService.Claimed;
+import io.keptlog.service.groups.ClaimService.GroupName;
+import io.keptlog.service.groups.GroupOption;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Base64;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.http.MediaType;
+import org.springframework.stereotype.Component;
+import org.springframework.web.HttpMediaTypeNotAcceptableException;
+
+/** Handles one request for a claim, from its query to its reply. A claim whose reply cannot be written is returned, and does not count. Keeps no state. */
+@Component
+class ClaimHandler {
+    private static final Logger LOG = LoggerFactory.getLogger(ClaimHandler.class);
+    private static final Extras.Known KNOWN = new Extras.Known(
+            Set.of("max_messages", "max_bytes", "wait", "lease", "partition_id", "payload"), List.of());
+    private static final List<MediaType> OFFERED =
+            List.of(MediaType.APPLICATION_JSON, MediaType.APPLICATION_OCTET_STREAM);
+    /** Proxies allow 4 KiB for the whole head of a reply. */
+    private static final int HEADER_MAX_BYTES = 1 << 10;
+    /** A header cannot carry control characters, and loses spaces at its ends. */
+    private static final Pattern NOT_FOR_A_HEADER = Pattern.compile("\\p{Cntrl}|^ | $|^$");
+
+    private static final int GAPS_IN_HEADERS_MAX = 8;
+
+    private final ClaimService claims;
+    private final AccessControl access;
+    private final ResourceAccess resources;
+    private final RequestBudget budget;
+    private final EventWriter writer;
+
+    ClaimHandler(
+            ClaimService claims,
+            AccessControl access,
+            ResourceAccess resources,
+            RequestBudget budget,
+            EventWriter writer) {
+        this.claims = claims;
+        this.access = access;
+        this.resources = resources;
+        this.budget = budget;
+        this.writer = writer;
+    }
+
+    /** For those who put them into the body. */
+    static List<Setting> parameters() {
+        return KNOWN.parameters().stream()
+                .sorted()
+                .map(name -> Setting.of(name, "Use the query parameter '" + name + "'.", value -> false))
+                .toList();
+    }
+
+    /** The client has closed its side of the connection during the wait. */
+    private static final class Gone extends RuntimeException {
+        Gone() {
+            super(null, null, false, false);
+        }
+    }
+
+    /** @param group where the caller may poll; checked again after each wait */
+    void serve(GroupName group, HttpServletRequest request, HttpServletResponse response)
+            throws IOException, HttpMediaTypeNotAcceptableException {
+        Extras.refuseAll(request, KNOWN);
+        boolean raw = Accept.of(request).choose(OFFERED).equals(MediaType.APPLICATION_OCTET_STREAM);
+        boolean exactBytes = ReadEventsHandler.exactBytes(request.getParameter("payload"));
+        ClaimRequest wanted = claimRequest(group, raw, request);
+        Claimed claimed = await(wanted, request, response);
+        if (claimed == null) {
+            response.setStatus(HttpServletResponse.SC_NO_CONTENT);
+            return;
+        }
+        boolean written = false;
+        try {
+            if (raw) {
+                replyRaw(claimed, response);
+            } else {
+                response.setContentType(MediaType.APPLICATION_JSON_VALUE);
+                writer.writeClaim(claimed, exactBytes, response.getOutputStream());
+            }
+            // Otherwise a short reply is sent, and fails, only after this method.
+            response.getOutputStream().flush();
+            written = true;
+        } finally {
+            if (!written) {
+                giveBack(wanted, claimed);
+            }
+        }
+    }
+
+    private @Nullable Claimed await(ClaimRequest wanted, HttpServletRequest request, HttpServletResponse response) {
+        try {
+            return claims.claim(wanted, sleep -> {
+                budget.whileWaiting(wanted.userId(), sleep);
+                resources.again(
+                        request, new Topic(wanted.name().stream(), wanted.name().topic()), AccessControl::pollMessages);
+                if (ClosedByClient.test(request)) {
+                    throw new Gone();
+                }
+            });
+        } catch (Gone e) {
+            Warnings.add(
+                    response,
+                    "not_claimed",
+                    "The client closed its side of the connection during the wait, so nothing was claimed.");
+            return null;
+        }
+    }
+
+    private void giveBack(ClaimRequest wanted, Claimed claimed) {
+        try {
+            claims.settle(
+                    wanted.name(),
+                    claimed.claimId(),
+                    token -> new ClaimCall.Release(wanted.userId(), token, Outcome.RETURN, null, null, null));
+        } catch (KeptlogException e) {
+            LOG.info(
+                    "A claim that did not reach its worker waits for the end of its lease: claim_id={}: {}",
+                    claimed.claimId(),
+                    e.reason());
+        }
+    }
+
+    private ClaimRequest claimRequest(GroupName group, boolean raw, HttpServletRequest request) {
+        long maxMessages = WireValues.u32(request.getParameter("max_messages"), "max_messages", 1);
+        if (maxMessages == 0 || (raw && maxMessages > 1)) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    raw
+                            ? "'max_messages' must be 1 with Accept: application/octet-stream, whose body is one payload."
+                            : "'max_messages' must be at least 1.",
+                    "max_messages");
+        }
+        String wait = request.getParameter("wait");
+        long waitMillis = wait == null
+                ? 0
+                : GroupOption.millis(
+                        wait,
+                        "wait",
+                        0,
+                        TimeUnit.SECONDS.toMillis(PollHandler.POLL_WAIT_MAX_SECONDS),
+                        ErrorCode.INVALID_FORMAT);
+        String partition = request.getParameter("partition_id");
+        return new ClaimRequest(
+                group,
+                access.caller().userId(),
+                (int) Math.min(maxMessages, ClaimCall.MESSAGES_MAX),
+                maxBytes(request.getParameter("max_bytes")),
+                Duration.ofMillis(waitMillis),
+                leaseMillis(request.getParameter("lease")),
+                partition == null ? null : Long.valueOf(WireValues.u32(partition, "partition_id")));
+    }
+
+    private static long maxBytes(@Nullable String text) {
+        if (text == null) {
+            return PollHandler.POLL_MAX_BYTES;
+        }
+        long bytes = Quantities.bytes(text)
+                .filter(number -> number != 0)
+                .orElseThrow(() -> new KeptlogException(
+                        ErrorCode.INVALID_FORMAT,
+                        "'max_bytes' must be a size of at least one byte, such as 65536 or 1MiB.",
+                        "max_bytes"));
+        return Long.compareUnsigned(bytes, PollHandler.POLL_MAX_BYTES) < 0 ? bytes : PollHandler.POLL_MAX_BYTES;
+    }
+
+    static @Nullable Long leaseMillis(@Nullable String text) {
+        return text == null
+                ? null
+                : Long.valueOf(GroupOption.millis(
+                        text,
+                        "lease",
+                        GroupOptions.LEASE_MIN_MILLIS,
+                        GroupOptions.LEASE_MAX_MILLIS,
+                        ErrorCode.INVALID_FORMAT));
+    }
+
+    private void replyRaw(Claimed claimed, HttpServletResponse response) throws IOException {
+        claimed.grant().gaps().stream().limit(GAPS_IN_HEADERS_MAX).forEach(gap -> addGap(response, gap));
+        List<Gap> missing = claimed.messages().forEach((index, message) -> writeRaw(claimed, message, response));
+        if (!missing.isEmpty()) {
+            // Its lease runs out, and in the end it is passed as a dead letter that is gone.
+            addGap(response, missing.getFirst());
+            response.setStatus(HttpServletResponse.SC_NO_CONTENT);
+        }
+    }
+
+    private static void addGap(HttpServletResponse response, Gap gap) {
+        response.addHeader(
+                "Keptlog-Gap",
+                "from=" + gap.fromOffset() + ", to=" + gap.toOffset() + ", reason="
+                        + gap.reason().wireName());
+    }
+
+    private void writeRaw(Claimed claimed, RecordReader message, HttpServletResponse response) throws IOException {
+        EventAttributes attributes = message.attributes();
+        response.setHeader("Keptlog-Claim-Id", claimed.claimId());
+        response.setHeader("Keptlog-Lease-Ms", Long.toString(claimed.grant().leaseMillis()));
+        response.setHeader("Keptlog-Partition", Integer.toString(claimed.partitionId()));
+        response.setHeader("Keptlog-Offset", Long.toString(message.offset()));
+        response.setHeader(
+                "Keptlog-Delivery-Count", Integer.toString(claimed.grant().deliveries()[0]));
+        setBytes(response, "Keptlog-Key", attributes.key());
+        setBytes(
+                response,
+                "Keptlog-Content-Type",
+                attributes.contentType() == null
+                        ? null
+                        : attributes.contentType().getBytes(UTF_8));
+        ReadEventsHandler.describeDownload(claimed.partitionId(), message, response);
+        writer.writePayload(message, response.getOutputStream());
+    }
+
+    /** As it is if that is text that a header can carry, else as base64 under a longer name. */
+    private static void setBytes(HttpServletResponse response, String name, byte @Nullable [] value) {
+        if (value == null) {
+            return;
+        }
+        String chars = new String(value, ISO_8859_1);
+        if (value.length > HEADER_MAX_BYTES) {
+            Warnings.add(
+                    response,
+                    "header_too_long",
+                    name + " is left out, because it has more than " + HEADER_MAX_BYTES
+                            + " bytes. Claim as JSON to get it.");
+        } else if (Utf8.isWellFormed(value) && !NOT_FOR_A_HEADER.matcher(chars).find()) {
+            response.setHeader(name, chars);
+        } else {
+            response.setHeader(name + "-Base64", Base64.getEncoder().encodeToString(value));
+        }
+    }
+}

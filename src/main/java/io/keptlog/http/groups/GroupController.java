@@ -1,0 +1,248 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.groups;
+
+import io.keptlog.access.AccessControl;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.http.ResourceAccess;
+import io.keptlog.http.ResourceAccess.Topic;
+import io.keptlog.http.WireValues.OptionText;
+import io.keptlog.http.edge.ApiPaths;
+import io.keptlog.http.extras.ChecksExtras;
+import io.keptlog.http.extras.Extras;
+import io.keptlog.http.extras.RouteExtras;
+import io.keptlog.http.extras.Setting;
+import io.keptlog.http.extras.StrictBody;
+import io.keptlog.http.groups.GroupReplies.AllGroupsReply;
+import io.keptlog.http.groups.GroupReplies.GroupDetailsReply;
+import io.keptlog.http.groups.GroupReplies.GroupReply;
+import io.keptlog.service.groups.ClaimService.GroupName;
+import io.keptlog.service.groups.GroupOption;
+import io.keptlog.service.groups.GroupReset;
+import io.keptlog.service.groups.GroupService;
+import io.keptlog.service.groups.GroupService.GroupView;
+import io.keptlog.service.groups.LagService;
+import io.swagger.v3.oas.annotations.Operation;
+import io.swagger.v3.oas.annotations.media.Content;
+import io.swagger.v3.oas.annotations.media.Schema;
+import io.swagger.v3.oas.annotations.tags.Tag;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import jakarta.validation.Valid;
+import jakarta.validation.constraints.NotNull;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.springframework.http.HttpStatus;
+import org.springframework.web.bind.annotation.DeleteMapping;
+import org.springframework.web.bind.annotation.GetMapping;
+import org.springframework.web.bind.annotation.PathVariable;
+import org.springframework.web.bind.annotation.PostMapping;
+import org.springframework.web.bind.annotation.PutMapping;
+import org.springframework.web.bind.annotation.RequestBody;
+import org.springframework.web.bind.annotation.ResponseStatus;
+import org.springframework.web.bind.annotation.RestController;
+import tools.jackson.databind.json.JsonMapper;
+
+/** Consumer groups, their options and their lag. */
+@Tag(name = "Consumer groups")
+@RestController
+public class GroupController {
+    private static final String GROUPS = ApiPaths.TOPIC + "/consumer-groups";
+    private static final String GROUP = ApiPaths.GROUP;
+
+    /** Groups in the list of the whole server: a reply of about 1 MB. */
+    private static final int LISTED_MAX = 1_000;
+
+    private static final Extras.Known NO_PARAMETERS = new Extras.Known(Set.of(), List.of());
+    private static final String OPTIONS =
+            "order (key, partition or none), start (first, now or a time), lease, backoff, backoff_max, max_deliveries,"
+                    + " dead_letter_topic, on_dead_letter (block or skip), delay, paused, pause_after. Durations need a unit.";
+
+    private final GroupService groups;
+    private final GroupReset resets;
+    private final LagService lags;
+    private final AccessControl access;
+    private final ResourceAccess resources;
+    private final JsonMapper mapper;
+
+    GroupController(
+            GroupService groups,
+            GroupReset resets,
+            LagService lags,
+            AccessControl access,
+            ResourceAccess resources,
+            JsonMapper mapper) {
+        this.groups = groups;
+        this.resets = resets;
+        this.lags = lags;
+        this.access = access;
+        this.resources = resources;
+        this.mapper = mapper;
+    }
+
+    @Operation(
+            summary = "List the groups of all topics",
+            description = "Lists the groups of the topics for which the caller has read_topic.")
+    @GetMapping("/consumer-groups")
+    @ChecksExtras
+    AllGroupsReply listAllConsumerGroups(HttpServletRequest http) {
+        Extras.refuseAll(http, NO_PARAMETERS);
+        List<GroupView> found = groups.readableBy(access.caller().userId(), LISTED_MAX + 1);
+        return AllGroupsReply.of(lags.of(found.stream().limit(LISTED_MAX).toList()), found.size() > LISTED_MAX);
+    }
+
+    @Operation(summary = "List a topic's consumer groups", description = "Needs read_topic.")
+    @GetMapping(GROUPS)
+    List<GroupReply> listConsumerGroups(HttpServletRequest http) {
+        Topic at = resources.topic(http, AccessControl::readTopic);
+        return lags.of(groups.list(at.stream(), at.topic())).stream()
+                .map(GroupReply::of)
+                .toList();
+    }
+
+    @Operation(summary = "Create a consumer group", description = "Needs read_topic; with options, manage_topic.")
+    @PostMapping(GROUPS)
+    @ChecksExtras
+    GroupDetailsReply createConsumerGroup(
+            HttpServletRequest http, HttpServletResponse response, @Valid @RequestBody CreateGroup request) {
+        Map<String, String> options = OptionText.texts(request.options());
+        Topic at = resources.topic(http, options.isEmpty() ? AccessControl::readTopic : AccessControl::manageTopic);
+        RouteExtras.check(http, response, () -> {
+            var all = new ArrayList<>(misplaced(options));
+            all.add(Setting.ofObject("options", "Use the member 'options'.", misplaced(options)));
+            return all;
+        });
+        return GroupDetailsReply.of(lags.details(
+                options.isEmpty()
+                        ? groups.create(at.stream(), at.topic(), request.name())
+                        : groups.create(
+                                at.stream(),
+                                at.topic(),
+                                request.name(),
+                                options,
+                                access.caller().userId())));
+    }
+
+    /** Options that a request may have put beside the member {@code options}. */
+    private static List<Setting> misplaced(Map<String, String> options) {
+        return GroupOption.KEYS.stream()
+                .map(key -> Setting.withValue(key, "Use '" + key + "' inside the member 'options'.", options.get(key)))
+                .toList();
+    }
+
+    @Operation(
+            summary = "Get a consumer group by id or name",
+            description = "Needs read_topic. Shows its options, its lag, and what holds it up.")
+    @GetMapping(GROUP)
+    GroupDetailsReply getConsumerGroup(HttpServletRequest http, @PathVariable("group_id") String group) {
+        GroupName name = name(http, group, AccessControl::readTopic);
+        return GroupDetailsReply.of(lags.details(groups.get(name.stream(), name.topic(), name.group())));
+    }
+
+    @Operation(
+            summary = "Change a group's options, pause it or resume it",
+            description =
+                    "Needs manage_topic. Absent options stay unchanged. order cannot be changed after the first claim.",
+            requestBody =
+                    @io.swagger.v3.oas.annotations.parameters.RequestBody(
+                            required = true,
+                            content =
+                                    @Content(
+                                            mediaType = "application/json",
+                                            schema = @Schema(implementation = UpdateGroup.class))))
+    @PutMapping(GROUP)
+    @ResponseStatus(HttpStatus.NO_CONTENT)
+    @ChecksExtras
+    void updateConsumerGroup(HttpServletRequest http, @PathVariable("group_id") String group) throws IOException {
+        GroupName name = name(http, group, AccessControl::manageTopic);
+        UpdateGroup request = StrictBody.read(
+                http, mapper, UpdateGroup.class, List.of("options", "reset"), () -> misplaced(Map.of()));
+        Extras.refuseAll(http, NO_PARAMETERS);
+        Set<String> reset = new HashSet<>(Objects.requireNonNullElse(request.reset(), Set.of()));
+        if (reset.contains(null)) {
+            throw new KeptlogException(ErrorCode.INVALID_FORMAT, "'reset' must list the keys of options.", "reset");
+        }
+        Objects.requireNonNullElse(request.options(), Map.<String, OptionText>of())
+                .forEach((key, value) -> {
+                    if (value == null) {
+                        reset.add(key);
+                    }
+                });
+        Map<String, String> options = OptionText.texts(request.options());
+        if (options.isEmpty() && reset.isEmpty()) {
+            throw new KeptlogException(
+                    ErrorCode.INVALID_COMMAND, "The body names nothing to change; send 'options' or 'reset'.");
+        }
+        groups.update(name, options, reset, access.caller().userId());
+    }
+
+    @Operation(
+            summary = "Move a group to the first message, to now or to a time",
+            description =
+                    "Needs poll_messages; if the group has options, manage_topic. Sets its offset in every partition, and ends its open claims."
+                            + " After an error, repeat it: some partitions may have moved.",
+            requestBody =
+                    @io.swagger.v3.oas.annotations.parameters.RequestBody(
+                            required = true,
+                            content =
+                                    @Content(
+                                            mediaType = "application/json",
+                                            schema = @Schema(implementation = ResetGroup.class))))
+    @PostMapping(GROUP + "/reset")
+    @ResponseStatus(HttpStatus.NO_CONTENT)
+    @ChecksExtras
+    void resetConsumerGroup(HttpServletRequest http, @PathVariable("group_id") String group) throws IOException {
+        GroupName name = name(http, group, AccessControl::pollMessages);
+        ResetGroup request = StrictBody.read(http, mapper, ResetGroup.class, List.of("to"), List::of);
+        Extras.refuseAll(http, NO_PARAMETERS);
+        resets.reset(
+                name,
+                Objects.requireNonNullElse(request.to(), ""),
+                access.caller().userId());
+    }
+
+    @Operation(
+            summary = "Delete a consumer group and its offsets",
+            description = "Needs read_topic; if the group has options, manage_topic.")
+    @DeleteMapping(GROUP)
+    @ResponseStatus(HttpStatus.NO_CONTENT)
+    void deleteConsumerGroup(HttpServletRequest http, @PathVariable("group_id") String group) {
+        GroupName name = name(http, group, AccessControl::readTopic);
+        groups.requireMayMove(name, access.caller().userId());
+        groups.delete(name.stream(), name.topic(), name.group());
+    }
+
+    private GroupName name(HttpServletRequest http, String group, ResourceAccess.TopicCheck check) {
+        Identifier groupId = Identifier.parse(group, "group_id");
+        Topic at = resources.topic(http, check);
+        return new GroupName(at.stream(), at.topic(), groupId);
+    }
+
+    public record CreateGroup(
+            @NotNull @Schema(description = "1 to 255 bytes of UTF-8, without control characters.", example = "billing")
+                    String name,
+            @Schema(description = OPTIONS, example = "{\"lease\": \"1m\", \"max_deliveries\": 5}") @Nullable
+                    Map<String, @Nullable OptionText> options) {}
+
+    public record UpdateGroup(
+            @Schema(description = OPTIONS + " Null returns an option to its default.", example = "{\"paused\": false}")
+                    @Nullable
+                    Map<String, @Nullable OptionText> options,
+            @Schema(description = "Keys of options that return to their default.", example = "[]") @Nullable
+                    Set<String> reset) {}
+
+    public record ResetGroup(
+            @Schema(
+                            description = "first, now, an RFC 3339 time, or a duration ago such as 15m.",
+                            example = "first",
+                            requiredMode = Schema.RequiredMode.REQUIRED)
+                    @Nullable
+                    String to) {}
+}

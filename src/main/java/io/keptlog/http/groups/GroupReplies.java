@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.groups;
+
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import com.google.common.base.Utf8;
+import io.keptlog.domain.Lag;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.http.LagReply;
+import io.keptlog.http.catalog.TopicController.OptionReply;
+import io.keptlog.service.groups.GroupService.GroupView;
+import io.keptlog.service.groups.LagService.GroupDetails;
+import io.keptlog.service.groups.LagService.GroupLag;
+import io.keptlog.service.groups.PartitionLags.Standing;
+import io.swagger.v3.oas.annotations.media.Schema;
+import java.nio.charset.StandardCharsets;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** Consumer groups and their lag, as replies show them. */
+final class GroupReplies {
+    private static final String KEY = "Text, an object with the member base64 for other bytes, or null.";
+
+    private GroupReplies() {}
+
+    public record ClaimCounts(
+            long openClaims,
+            @Schema(description = "Messages in the open claims.") long claimed,
+            @Schema(description = "Messages that have failed and will come again.") long retrying,
+            @Schema(description = "Since the group was last reset.") long deadLetters,
+            @Schema(description = "Dead letters that are still in their partition.") long blocked,
+            @Schema(description = "Messages that were deleted or damaged before the group had finished them.")
+                    long lost) {
+        static ClaimCounts of(Lag lag) {
+            return new ClaimCounts(
+                    lag.openClaims(), lag.claimed(), lag.retrying(), lag.deadLetters(), lag.blocked(), lag.lost());
+        }
+    }
+
+    @Schema(description = "A consumer group. Clients cannot join a group over HTTP, so it has no members.")
+    public record GroupReply(
+            int id,
+            @Schema(example = "billing") String name,
+            int partitionsCount,
+            int membersCount,
+            @Schema(description = "All options in effect, by key.") Map<String, OptionReply> options,
+            boolean paused,
+            @Schema(
+                            description = "Why the group has paused itself; otherwise null.",
+                            types = {"string", "null"})
+                    @Nullable
+                    String pauseReason,
+            @JsonUnwrapped LagReply lag,
+            @JsonUnwrapped ClaimCounts claims) {
+        static GroupReply of(GroupLag one) {
+            GroupView view = one.group();
+            GroupOptions options = view.entry().options();
+            return new GroupReply(
+                    view.id(),
+                    view.name(),
+                    view.topic().partitions().size(),
+                    0,
+                    OptionReply.of(view.options()),
+                    options.paused(),
+                    options.pauseReason(),
+                    LagReply.of(one.lag()),
+                    ClaimCounts.of(one.lag()));
+        }
+    }
+
+    @Schema(
+            description =
+                    "A consumer group with its partitions and what holds it up. Clients cannot join a group over HTTP.")
+    public record GroupDetailsReply(
+            @JsonUnwrapped GroupReply group,
+            List<Member> members,
+            List<GroupPartition> partitions,
+            @Schema(description = "Dead letters that are still in their partition: at most 10 of each, and 100 in all.")
+                    List<BlockedMessage> blockedMessages,
+            @Schema(
+                            description =
+                                    "The messages behind which most others wait: at most 10 of each partition, and 100 in all.")
+                    List<BlockingKey> blockingKeys) {
+        public record Member(int id, int partitionsCount, List<Integer> partitions) {}
+
+        static GroupDetailsReply of(GroupDetails details) {
+            return new GroupDetailsReply(
+                    GroupReply.of(details.total()),
+                    List.of(),
+                    details.partitions().stream().map(GroupPartition::of).toList(),
+                    details.blockedMessages().stream()
+                            .map(one -> new BlockedMessage(
+                                    one.partitionId(),
+                                    one.message().offset(),
+                                    key(one.key()),
+                                    one.message().deliveries(),
+                                    one.message().reason()))
+                            .toList(),
+                    details.blockingKeys().stream()
+                            .map(one -> new BlockingKey(
+                                    one.partitionId(),
+                                    one.message().offset(),
+                                    key(one.key()),
+                                    one.message().waiting()))
+                            .toList());
+        }
+    }
+
+    /** As in an event. */
+    private static @Nullable Object key(byte @Nullable [] key) {
+        if (key == null) {
+            return null;
+        }
+        return Utf8.isWellFormed(key)
+                ? new String(key, StandardCharsets.UTF_8)
+                : Map.of("base64", Base64.getEncoder().encodeToString(key));
+    }
+
+    public record GroupPartition(
+            int partitionId,
+            @Schema(
+                            description = "The last offset with no unfinished message before it, or null.",
+                            types = {"integer", "null"})
+                    @Nullable
+                    Long storedOffset,
+            @JsonUnwrapped LagReply lag,
+            @JsonUnwrapped ClaimCounts claims,
+            @Schema(
+                            description =
+                                    "Why the group does not get on here, or why nothing is known; otherwise null.",
+                            types = {"string", "null"})
+                    @Nullable
+                    String hindrance) {
+        static GroupPartition of(Standing one) {
+            return new GroupPartition(
+                    one.partitionId(),
+                    one.storedOffset(),
+                    LagReply.of(one.lag()),
+                    ClaimCounts.of(one.lag()),
+                    one.hindrance());
+        }
+    }
+
+    public record BlockedMessage(
+            int partitionId,
+            long offset,
+            @Schema(
+                            description = KEY,
+                            types = {"string", "object", "null"})
+                    @Nullable
+                    Object key,
+            int deliveryCount,
+            String reason) {}
+
+    public record BlockingKey(
+            int partitionId,
+            long offset,
+            @Schema(
+                            description = KEY,
+                            types = {"string", "object", "null"})
+                    @Nullable
+                    Object key,
+            @Schema(description = "Later messages that wait for it, as far as the group has looked ahead.")
+                    int waiting) {}
+
+    public record AllGroupsReply(
+            List<GroupOfTopic> groups, @Schema(description = "Whether there are more than these 1,000.") boolean more) {
+        static AllGroupsReply of(List<GroupLag> groups, boolean more) {
+            return new AllGroupsReply(groups.stream().map(GroupOfTopic::of).toList(), more);
+        }
+    }
+
+    public record GroupOfTopic(
+            int streamId, String streamName, int topicId, String topicName, @JsonUnwrapped GroupReply group) {
+        static GroupOfTopic of(GroupLag one) {
+            TopicEntry topic = one.group().topic();
+            return new GroupOfTopic(
+                    topic.streamId(), one.group().stream(), topic.id(), topic.name(), GroupReply.of(one));
+        }
+    }
+}

@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.read;
+
+import io.keptlog.access.Authenticator;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Limits;
+import io.keptlog.http.codec.PollWriter;
+import io.keptlog.http.edge.ErrorWriter;
+import io.keptlog.http.edge.HttpSettings;
+import io.keptlog.service.WaitingClients;
+import jakarta.servlet.ServletException;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.http.HttpHeaders;
+import org.springframework.http.MediaType;
+import org.springframework.stereotype.Component;
+
+/**
+ * Starts live streams (server-sent events). Errors that are known at the start get an HTTP status. After the response headers are sent, the
+ * connection leaves its request, and a virtual thread serves it. The response has neither a length nor chunks: it ends with the connection.
+ * Keeps no state.
+ */
+@Component
+public class LiveStreamHandler {
+    /** How often a busy stream checks that its credentials are still valid; an idle one does so with each heartbeat. */
+    private static final int LIVE_RECHECK_MILLIS = 1_000;
+
+    private static final Logger LOG = LoggerFactory.getLogger(LiveStreamHandler.class);
+    private static final long TAKEN_WITHIN_MILLIS = 10_000;
+    private static final long RECHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(LIVE_RECHECK_MILLIS);
+
+    private final HttpSettings settings;
+
+    private final Authenticator authenticator;
+
+    LiveStreamHandler(HttpSettings settings, Authenticator authenticator) {
+
+        this.settings = settings;
+
+        this.authenticator = authenticator;
+    }
+
+    /**
+     * @param feed is closed when the stream ends
+     * @param check throws when the caller may no longer poll this topic; runs again while the stream lasts
+     */
+    void serve(LiveFeed feed, Runnable check, HttpServletRequest request, HttpServletResponse response)
+            throws IOException {
+
+        boolean begun = false;
+        try {
+            if ("HEAD".equals(request.getMethod())) {
+                head(response);
+                return;
+            }
+            LiveConnection connection = request.upgrade(LiveConnection.class);
+            head(response);
+            response.flushBuffer();
+            connection.whenGone(feed::wake);
+            String credentials = request.getHeader(HttpHeaders.AUTHORIZATION);
+            String address = request.getRemoteAddr();
+            Runnable recheck = () -> authenticator.recheck(credentials, address, check);
+            var unused = Thread.ofVirtual().name("live-stream").start(() -> run(feed, connection, recheck));
+            begun = true;
+        } catch (ServletException e) {
+            throw new IllegalStateException("the connection could not be upgraded", e);
+        } finally {
+            if (!begun) {
+                feed.close();
+            }
+        }
+    }
+
+    /** The upgrade has set status 101, but to the client this is an ordinary response. */
+    private static void head(HttpServletResponse response) {
+        response.setStatus(HttpServletResponse.SC_OK);
+        response.setContentType(MediaType.TEXT_EVENT_STREAM_VALUE);
+        response.setHeader(HttpHeaders.CONNECTION, "close");
+        // Without it, a proxy may buffer the events.
+        response.setHeader("X-Accel-Buffering", "no");
+    }
+
+    /**
+     * One live stream, on its own virtual thread. It closes the connection when the client has gone or is too slow. It sends a last event
+     * with the reason when the server stops, the partition is deleted, the credentials are no longer valid, or a read fails. A reader
+     * resumes after the last event that it has.
+     *
+     * @param recheck throws when the reader may no longer read
+     */
+    private void run(LiveFeed feed, LiveConnection connection, Runnable recheck) {
+        try (feed) {
+            if (!connection.awaitTaken(TAKEN_WITHIN_MILLIS)) {
+                return;
+            }
+            KeptlogException end;
+            try {
+                sendUntilGone(feed, connection, recheck);
+                return;
+            } catch (KeptlogException e) {
+                end = e;
+            } catch (RuntimeException e) {
+                LOG.error("live stream failed", e);
+                end = new KeptlogException(
+                        ErrorCode.INTERNAL_ERROR, "The server failed unexpectedly; its log has the details.");
+            }
+            OutputStream out = connection.writing(TimeUnit.MILLISECONDS.toNanos(Limits.LIVE_STOP_MAX_MILLIS));
+            PollWriter.writeEnd(ErrorWriter.toJson(end), out);
+            out.flush();
+        } catch (IOException e) {
+            LOG.debug("live stream ended by its connection: {}", e.toString());
+        } finally {
+            connection.close();
+        }
+    }
+
+    /** Sends what is there, then sleeps until there is more. */
+    private void sendUntilGone(LiveFeed feed, LiveConnection connection, Runnable recheck) throws IOException {
+        long heartbeatNanos = settings.liveHeartbeat().toNanos();
+        long heartbeatAt = System.nanoTime() + heartbeatNanos;
+        long recheckAt = System.nanoTime() + RECHECK_NANOS;
+
+        while (!connection.isGone()) {
+            if (feed.isStopping()) {
+                throw WaitingClients.stopped();
+            }
+            if (System.nanoTime() - recheckAt >= 0) {
+                recheck.run();
+                recheckAt = System.nanoTime() + RECHECK_NANOS;
+            }
+            if (feed.send(
+                    () -> connection.writing(settings.liveStall().toNanos()), System.nanoTime() - heartbeatAt >= 0)) {
+                heartbeatAt = System.nanoTime() + heartbeatNanos;
+                continue;
+            }
+            feed.sleep(heartbeatAt - System.nanoTime());
+            // The reader may have lost its rights while it waited.
+            recheckAt = System.nanoTime();
+        }
+    }
+}

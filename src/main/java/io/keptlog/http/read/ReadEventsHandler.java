@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.read;
+
+import io.keptlog.access.AccessControl;
+import io.keptlog.domain.Durability.Visibility;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Limits;
+import io.keptlog.domain.Quantities;
+import io.keptlog.domain.message.RecordReader;
+import io.keptlog.domain.message.Slice;
+import io.keptlog.http.ResourceAccess;
+import io.keptlog.http.ResourceAccess.Topic;
+import io.keptlog.http.WireValues;
+import io.keptlog.http.codec.EventWriter;
+import io.keptlog.http.edge.Accept;
+import io.keptlog.http.edge.CompressedReply;
+import io.keptlog.http.edge.RequestBudget;
+import io.keptlog.http.extras.Extras;
+import io.keptlog.service.read.EventPage;
+import io.keptlog.service.read.EventReadService;
+import io.keptlog.service.read.EventReadService.From;
+import io.keptlog.service.read.EventReadService.ReadRequest;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.OffsetDateTime;
+import java.time.format.DateTimeParseException;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.springframework.http.HttpHeaders;
+import org.springframework.http.MediaType;
+import org.springframework.stereotype.Component;
+import org.springframework.web.HttpMediaTypeNotAcceptableException;
+
+/** Handles one read of events, from its query to its reply, which is written from stored bytes straight to the response. Keeps no state. */
+@Component
+public class ReadEventsHandler {
+    private static final String CURSOR = "Keptlog-Cursor";
+    private static final int DEFAULT_LIMIT = 100;
+    private static final Duration WAIT_MAX = Duration.ofSeconds(PollHandler.POLL_WAIT_MAX_SECONDS);
+    /** Shorter pages fit into a packet or two anyway. */
+    private static final int COMPRESS_FROM_BYTES = 2 << 10;
+
+    private static final List<MediaType> OFFERED = Stream.of(
+                    "application/json",
+                    "application/vnd.keptlog.events+json",
+                    "application/x-ndjson",
+                    "application/ndjson",
+                    "application/jsonl",
+                    "application/jsonlines",
+                    "text/event-stream")
+            .map(MediaType::parseMediaType)
+            .toList();
+    private static final Extras.Known KNOWN = new Extras.Known(
+            Set.of("from", "cursor", "limit", "wait", "partition_id", "visibility", "payload"), List.of());
+    private static final Extras.Known KNOWN_FOR_PAYLOAD = new Extras.Known(Set.of("visibility"), List.of());
+    /** Type, subtype and parameters in printable ASCII. */
+    private static final Pattern SENDABLE_TYPE = Pattern.compile("[-+.\\w]++/[-+.\\w]++ *+(?:;[ -+\\--~]{0,255})?");
+
+    private final EventReadService events;
+    private final LiveStreamHandler live;
+    private final AccessControl access;
+    private final ResourceAccess resources;
+    private final RequestBudget budget;
+    private final EventWriter writer;
+
+    ReadEventsHandler(
+            EventReadService events,
+            LiveStreamHandler live,
+            AccessControl access,
+            ResourceAccess resources,
+            RequestBudget budget,
+            EventWriter writer) {
+        this.events = events;
+        this.live = live;
+        this.access = access;
+        this.resources = resources;
+        this.budget = budget;
+        this.writer = writer;
+    }
+
+    /** @param at where the caller may poll; checked again after each wait, and while a live stream lasts */
+    void serve(Topic at, HttpServletRequest request, HttpServletResponse response)
+            throws IOException, HttpMediaTypeNotAcceptableException {
+        Extras.refuseAll(request, KNOWN);
+        MediaType form = Accept.of(request).choose(OFFERED);
+        ReadRequest wanted = readRequest(at, request);
+        boolean exactBytes = exactBytes(request.getParameter("payload"));
+        Duration wait = maxWait(request.getParameter("wait"));
+        int userId = access.caller().userId();
+        if (form.equals(MediaType.TEXT_EVENT_STREAM)) {
+            int batchEvents = Math.clamp(wanted.limit(), 1, Limits.LIVE_BATCH_MESSAGES);
+            var feed = new EventFeed(events.follow(wanted, userId), writer, batchEvents, exactBytes);
+            live.serve(feed, () -> resources.topic(at, AccessControl::pollMessages), request, response);
+            return;
+        }
+        Consumer<Runnable> aroundWait = sleep -> {
+            budget.whileWaiting(userId, sleep);
+            resources.again(request, at, AccessControl::pollMessages);
+        };
+        try (EventPage page = events.read(wanted, wait, userId, aroundWait)) {
+            boolean lines = !form.getSubtype().equals("json") && form.getSubtypeSuffix() == null;
+            response.setContentType(form.toString());
+            if (lines) {
+                response.setHeader(CURSOR, page.cursor());
+            }
+            CompressedReply.write(request, response, page.storedBytes() >= COMPRESS_FROM_BYTES, out -> {
+                if (lines) {
+                    writer.writeLines(page, exactBytes, out);
+                } else {
+                    writer.writeJson(page, exactBytes, out);
+                }
+            });
+        }
+    }
+
+    /** One payload as a download, which no browser shows or runs. */
+    void servePayload(Topic at, long partitionId, long offset, HttpServletRequest request, HttpServletResponse response)
+            throws IOException {
+        Extras.refuseAll(request, KNOWN_FOR_PAYLOAD);
+        Visibility visibility = PollHandler.visibility(request.getParameter("visibility"));
+        try (Slice slice = events.one(at.stream(), at.topic(), partitionId, offset, visibility)) {
+            var message = new RecordReader(slice.runs().getFirst());
+            var unused = message.next();
+            describeDownload(partitionId, message, response);
+            writer.writePayload(message, response.getOutputStream());
+        }
+    }
+
+    /** The headers of a reply that consists of this message's payload. */
+    public static void describeDownload(long partitionId, RecordReader message, HttpServletResponse response) {
+        String type = message.attributes().contentType();
+        // A page could load a script from here, whatever the other headers say.
+        boolean harmless = type != null
+                && SENDABLE_TYPE.matcher(type).matches()
+                && !type.toLowerCase(Locale.ROOT).contains("script");
+        response.setContentType(harmless ? type : MediaType.APPLICATION_OCTET_STREAM_VALUE);
+        response.setHeader(
+                HttpHeaders.CONTENT_DISPOSITION,
+                "attachment; filename=\"event-" + partitionId + "-" + message.offset() + "\"");
+        response.setHeader("Content-Security-Policy", "sandbox; default-src 'none'");
+        response.setContentLength(message.payloadLength());
+    }
+
+    /** A browser that reconnects sends its first URL again, so the id of its last event takes precedence. */
+    private static ReadRequest readRequest(Topic at, HttpServletRequest request) {
+        String partition = request.getParameter("partition_id");
+        String cursor = Stream.of(request.getHeader(EventId.HEADER), request.getParameter("cursor"))
+                .filter(text -> text != null && !text.isBlank())
+                .map(String::strip)
+                .findFirst()
+                .orElse(null);
+        return new ReadRequest(
+                at.stream(),
+                at.topic(),
+                partition == null ? null : Long.valueOf(WireValues.u32(partition, "partition_id")),
+                from(Objects.requireNonNullElse(request.getParameter("from"), "first")),
+                cursor,
+                (int) Math.min(
+                        WireValues.u32(request.getParameter("limit"), "limit", DEFAULT_LIMIT), Limits.POLL_COUNT_MAX),
+                PollHandler.visibility(request.getParameter("visibility")));
+    }
+
+    private static From from(String text) {
+        return switch (text.toLowerCase(Locale.ROOT)) {
+            case "first" -> new From.First();
+            case "now" -> new From.Now();
+            default -> Quantities.duration(text).<From>map(From.Ago::new).orElseGet(() -> time(text));
+        };
+    }
+
+    private static From time(String text) {
+        try {
+            // RFC 3339 allows a space for the T, and a plus that is not escaped arrives as a space.
+            return new From.Time(
+                    OffsetDateTime.parse(text.replaceFirst("^(.{10}) ", "$1T").replace(' ', '+'))
+                            .toInstant());
+        } catch (DateTimeParseException e) {
+            throw new KeptlogException(
+                    ErrorCode.INVALID_FORMAT,
+                    "'from' must be first, now, a time with its zone such as 2026-12-26T08:00:00Z, or a duration with its unit such as 15m.",
+                    "from");
+        }
+    }
+
+    private static Duration maxWait(@Nullable String text) {
+        return text == null
+                ? Duration.ZERO
+                : Quantities.duration(text)
+                        .filter(wait -> wait.compareTo(WAIT_MAX) <= 0)
+                        .orElseThrow(() -> new KeptlogException(
+                                ErrorCode.INVALID_FORMAT,
+                                "'wait' must be a duration with its unit such as 500ms or 5s, at most "
+                                        + WAIT_MAX.toSeconds() + "s.",
+                                "wait"));
+    }
+
+    public static boolean exactBytes(@Nullable String text) {
+        if (text != null && !text.equalsIgnoreCase("base64")) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "'payload' must be base64. Without it, each event has the form that suits it.",
+                    "payload");
+        }
+        return text != null;
+    }
+}

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.send;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import io.keptlog.domain.Durability;
+import io.keptlog.domain.Durability.Evidence;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.http.WireValues;
+import io.keptlog.http.extras.Warnings;
+import io.keptlog.service.archive.ArchiveService;
+import io.keptlog.service.send.ProduceService;
+import io.keptlog.service.send.ProduceService.Content;
+import io.keptlog.service.send.ProduceService.Receipt;
+import io.keptlog.service.send.WriteOptions;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.springframework.http.MediaType;
+import org.springframework.stereotype.Component;
+import tools.jackson.databind.util.RawValue;
+
+/** Writes the reply to a request that has sent messages or events, after the archive has them if the request asks for that. */
+@Component
+public final class Confirmations {
+    private static final String DURABILITY_REACHED = "Iggy-Durability";
+    private static final int REPLY_CHARS = 320;
+
+    private final ArchiveService archive;
+
+    Confirmations(ArchiveService archive) {
+        this.archive = archive;
+    }
+
+    /** Refuses a request whose durability this server cannot confirm. */
+    WriteOptions optionsOf(HttpServletRequest request) {
+        WriteOptions options = WriteHeaders.read(request);
+        if (options.archived()) {
+            archive.require();
+        }
+        return options;
+    }
+
+    /** @throws KeptlogException ARCHIVE_TIMEOUT, which lists the receipts */
+    void awaitArchive(List<Receipt> receipts, WriteOptions options, @Nullable Long storedLines) {
+        if (options.archived() && !archive.await(receipts)) {
+            KeptlogException error = ArchiveService.timedOut();
+            throw listedIn(storedLines == null ? error : error.with("stored_lines", storedLines), receipts);
+        }
+    }
+
+    /**
+     * Flushes, and waits for the archive if the request asks for that.
+     *
+     * @param level the header {@code Keptlog-Durability}
+     * @param check runs after the waits; throws when the caller may no longer be told
+     */
+    public ProduceService.Flushed flush(
+            @Nullable String level, Supplier<ProduceService.Flushed> flush, Runnable check) {
+        boolean archived = WriteHeaders.wantsArchived(level);
+        if (archived) {
+            archive.require();
+        }
+        ProduceService.Flushed reached = flush.get();
+        boolean late = archived && !archive.await(reached);
+        check.run();
+        if (late) {
+            PartitionSpec partition = reached.partition();
+            throw ArchiveService.timedOut()
+                    .with("partition_id", partition.ref().partitionId())
+                    .with("end_offset", reached.endOffset())
+                    .with("persisted_end_offset", reached.persistedEndOffset())
+                    .with(
+                            "archived_end_offset",
+                            Objects.requireNonNull(archive.archivedEnd(partition.ref(), partition.incarnation())))
+                    .with("epoch", reached.epoch());
+        }
+        return reached;
+    }
+
+    /** For {@code ack=none}. */
+    static void replyAccepted(HttpServletResponse response, Content content) {
+        warn(response, content);
+        response.setStatus(HttpServletResponse.SC_ACCEPTED);
+        response.setHeader(DURABILITY_REACHED, "none");
+        response.setContentLength(0);
+    }
+
+    /**
+     * @param receipts one for each partition
+     * @param storedLines null when the body was not split into lines
+     */
+    void replyStored(
+            HttpServletResponse response, List<Receipt> receipts, WriteOptions options, @Nullable Long storedLines)
+            throws IOException {
+        awaitArchive(receipts, options, storedLines);
+        var json = new StringBuilder(REPLY_CHARS).append("{\"confirmations\":");
+        appendAll(json, receipts, options.archived());
+        if (storedLines != null) {
+            json.append(",\"stored_lines\":").append(storedLines.longValue());
+        }
+        byte[] body = json.append('}').toString().getBytes(US_ASCII);
+        boolean duplicate = !receipts.isEmpty();
+        for (Receipt receipt : receipts) {
+            warn(response, receipt.content());
+            duplicate &= receipt.duplicate();
+        }
+        response.setStatus(duplicate ? HttpServletResponse.SC_OK : HttpServletResponse.SC_CREATED);
+        if (!receipts.isEmpty()) {
+            Durability policy = receipts.getFirst().policy();
+            Durability level = options.wanted() == null ? policy : policy.atLeast(options.wanted());
+            response.setHeader(DURABILITY_REACHED, options.archived() ? WriteHeaders.ARCHIVED : level.wireName());
+        }
+        response.setContentType(MediaType.APPLICATION_JSON_VALUE);
+        response.setContentLength(body.length);
+        response.getOutputStream().write(body);
+    }
+
+    /** The same error, which also lists what was stored. */
+    KeptlogException listedIn(KeptlogException error, List<Receipt> receipts) {
+        var json = new StringBuilder();
+        appendAll(json, receipts, false);
+        return error.with("confirmations", new RawValue(json.toString()));
+    }
+
+    private static void warn(HttpServletResponse response, Content content) {
+        if (content == Content.DIFFERS) {
+            Warnings.add(
+                    response,
+                    "content_differs",
+                    "Other messages are stored under sequence numbers of this request. They stay, and these were not stored.");
+        } else if (content == Content.NOT_COMPARED) {
+            Warnings.add(
+                    response,
+                    "content_not_compared",
+                    "Sequence numbers of this request were used before, and their messages could not be read to compare them.");
+        }
+    }
+
+    private void appendAll(StringBuilder json, List<Receipt> receipts, boolean archived) {
+        json.append('[');
+        for (int i = 0; i < receipts.size(); i++) {
+            append(i == 0 ? json : json.append(','), receipts.get(i), archived);
+        }
+        json.append(']');
+    }
+
+    private void append(StringBuilder json, Receipt receipt, boolean archived) {
+        Evidence evidence = receipt.evidence();
+        json.append("{\"stream_id\":").append(receipt.partition().streamId());
+        json.append(",\"topic_id\":").append(receipt.partition().topicId());
+        json.append(",\"partition_id\":").append(receipt.partition().partitionId());
+        json.append(",\"base_offset\":").append(Long.toUnsignedString(receipt.baseOffset()));
+        json.append(",\"end_offset\":").append(Long.toUnsignedString(receipt.endOffset()));
+        json.append(",\"durability\":\"")
+                .append(archived ? WriteHeaders.ARCHIVED : evidence.durability().wireName());
+        json.append("\",\"stored_in\":\"").append(WireValues.word(evidence.storedIn()));
+        json.append("\",\"copies\":").append(evidence.copies() + (archived ? 1 : 0));
+        json.append(",\"epoch\":").append(Long.toUnsignedString(receipt.epoch()));
+        json.append(",\"persisted_end_offset\":").append(Long.toUnsignedString(receipt.persistedEndOffset()));
+        Long archivedEnd = archive.archivedEnd(receipt.partition(), receipt.incarnation());
+        if (archivedEnd != null) {
+            json.append(",\"archived_end_offset\":")
+                    .append(archived ? Math.max(archivedEnd, receipt.endOffset()) : archivedEnd);
+        }
+        if (evidence.ledgerId() != null && evidence.entryId() != null) {
+            json.append(",\"ledger_id\":").append(evidence.ledgerId().longValue());
+            json.append(",\"entry_id\":").append(evidence.entryId().longValue());
+        }
+        if (receipt.content() == Content.DIFFERS) {
+            json.append(",\"content_differs\":true");
+        }
+        json.append('}');
+    }
+}

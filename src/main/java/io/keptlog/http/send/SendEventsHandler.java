@@ -1,0 +1,264 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.send;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Limits;
+import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.http.ResourceAccess.Topic;
+import io.keptlog.http.WireValues;
+import io.keptlog.http.codec.EventCodec;
+import io.keptlog.http.codec.EventCodec.Doubts;
+import io.keptlog.http.codec.EventForm;
+import io.keptlog.http.codec.EventForm.Split;
+import io.keptlog.http.codec.KeyPointer;
+import io.keptlog.http.edge.HttpSettings;
+import io.keptlog.http.edge.MessageBody;
+import io.keptlog.http.extras.Extras;
+import io.keptlog.http.extras.Warnings;
+import io.keptlog.service.send.EventBatches;
+import io.keptlog.service.send.EventBatches.Stored;
+import io.keptlog.service.send.EventSendService;
+import io.keptlog.service.send.EventSendService.BatchSize;
+import io.keptlog.service.send.EventSendService.SendRequest;
+import io.keptlog.service.send.ProduceService.Partitioning;
+import io.keptlog.service.send.WriteOptions;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.Enumeration;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.springframework.stereotype.Component;
+
+/** Handles one request that sends events, from its URL and headers to its reply. An error lists what was stored before it. Keeps no state. */
+@Component
+class SendEventsHandler {
+    private static final String KEY = "Keptlog-Key";
+    private static final String PARTITION = "Keptlog-Partition";
+    private static final String MESSAGE_ID = "Keptlog-Message-Id";
+    private static final String IDEMPOTENCY_KEY = "Idempotency-Key";
+    private static final Extras.Known KNOWN = new Extras.Known(
+            Set.of("split", "key", "key_from", "partition_id", "keep_headers", "id_from", "ack"),
+            List.of(
+                    KEY,
+                    PARTITION,
+                    MESSAGE_ID,
+                    KeptHeaders.OWN_PREFIX,
+                    WriteHeaders.DURABILITY_WANTED,
+                    WriteHeaders.EXPECTED_OFFSET,
+                    WriteHeaders.PRODUCER_ID,
+                    WriteHeaders.PRODUCER_EPOCH,
+                    WriteHeaders.PRODUCER_SEQUENCE));
+    private static final BatchSize OF_LINES = new BatchSize(Limits.NDJSON_BATCH_LINES, Limits.NDJSON_BATCH_BYTES);
+    /** Each event adds its record's header and its attributes, so the stored form of a body can be this many times as long. */
+    private static final int BATCH_PER_BODY = 2;
+    /** The same for a request that must not be divided. */
+    private static final int ATOMIC_BATCH_PER_BODY = 8;
+
+    private final EventCodec codec;
+    private final EventSendService events;
+    private final Confirmations confirmations;
+    private final BatchSize ofWholeBody;
+    private final BatchSize ofAtomicBody;
+
+    SendEventsHandler(EventCodec codec, EventSendService events, Confirmations confirmations, HttpSettings settings) {
+        this.codec = codec;
+        this.events = events;
+        this.confirmations = confirmations;
+        this.ofWholeBody = batchSize(BATCH_PER_BODY * settings.requestBodyBytes());
+        this.ofAtomicBody = batchSize(ATOMIC_BATCH_PER_BODY * settings.requestBodyBytes());
+    }
+
+    private static BatchSize batchSize(long bytes) {
+        return new BatchSize(Limits.MESSAGES_PER_BATCH_MAX, Math.min(bytes, Limits.BATCH_MAX_BYTES));
+    }
+
+    /** @param check runs before events are stored, because a body may take minutes to arrive; throws when the caller may no longer send */
+    void serve(Topic at, Runnable check, HttpServletRequest request, HttpServletResponse response) throws IOException {
+        Extras.refuseAll(request, KNOWN);
+        WriteOptions options = confirmations.optionsOf(request);
+        byte[] idempotencyKey = idempotencyKey(request, options);
+        if (idempotencyKey == null && request.getHeader("X-" + IDEMPOTENCY_KEY) != null) {
+            Warnings.add(
+                    response,
+                    "ignored",
+                    "The header 'X-Idempotency-Key' has no effect, so a retry is stored again. Send Idempotency-Key, or add id_from=X-Idempotency-Key to the URL.");
+        }
+        EventForm form = form(request, idempotencyKey != null);
+        Partitioning partitioning = partitioning(request, form.shared().key());
+        WriteHeaders.requireFixed(options, partitioning, "partition_id");
+        BatchSize size = form.isStreamed() ? OF_LINES : form.atomic() ? ofAtomicBody : ofWholeBody;
+        var send = new SendRequest(at.stream(), at.topic(), partitioning, options, size, idempotencyKey);
+        MessageBody body = MessageBody.of(request);
+        try (EventBatches batches = events.begin(send, check, body::reserve)) {
+            var doubts = new Doubts(0, 0, 0, false);
+            KeptlogException failure = null;
+            try {
+                doubts = read(body, form, batches);
+            } catch (KeptlogException e) {
+                failure = e;
+            }
+            Stored stored = batches.await();
+            Long lines = form.split() == Split.LINES ? Long.valueOf(stored.events()) : null;
+            // That stored events may be lost matters more than why the rest was refused.
+            failure = stored.failure() != null ? stored.failure() : failure;
+            if (failure != null) {
+                if (stored.failure() == null) {
+                    confirmations.awaitArchive(stored.receipts(), options, lines);
+                }
+                throw confirmations.listedIn(
+                        lines == null ? failure : failure.with("stored_lines", lines), stored.receipts());
+            }
+            if (batches.replaysDeadLetters()) {
+                Warnings.add(
+                        response,
+                        "dead_letters_replayed",
+                        "These events are dead letters from this topic, and every group of the topic gets them again. To repeat them for one group, claim them from the dead letter topic.");
+            }
+            warn(response, doubts, stored.events());
+            if (options.waits()) {
+                confirmations.replyStored(response, stored.receipts(), options, lines);
+            } else {
+                Confirmations.replyAccepted(response, stored.content());
+            }
+        }
+    }
+
+    private static void warn(HttpServletResponse response, Doubts doubts, long events) {
+        if (doubts.withoutKey() > 0) {
+            Warnings.add(
+                    response,
+                    "no_key",
+                    "'key_from' found no key in " + doubts.withoutKey() + " of " + events + " events.");
+        }
+        if (doubts.oneLineWithCr()) {
+            Warnings.add(
+                    response,
+                    "one_line",
+                    "The body was stored as one event, because a CR alone does not end a line. Use LF or CRLF.");
+        } else if (doubts.notJson() > 0) {
+            Warnings.add(
+                    response,
+                    "not_json",
+                    doubts.notJson() + " of " + events
+                            + " lines are not valid JSON and were stored as text, first line "
+                            + (doubts.firstNotJson() + 1) + ". For a JSON array, send split=array.");
+        }
+    }
+
+    private Doubts read(MessageBody body, EventForm form, EventBatches batches) throws IOException {
+        if (form.isStreamed()) {
+            body.admitLines();
+        } else {
+            body.admitWhole();
+        }
+        Doubts doubts = codec.read(body.getInputStream(), body.getContentLengthLong(), form, batches, body::reserve);
+        batches.finish();
+        return doubts;
+    }
+
+    private static @Nullable String parameter(HttpServletRequest request, String name) {
+        return request.getQueryString() == null ? null : request.getParameter(name);
+    }
+
+    private static EventForm form(HttpServletRequest request, boolean atomic) {
+        String sentType = request.getContentType();
+        String contentType = sentType == null || sentType.isEmpty() ? null : sentType;
+        Split split = split(parameter(request, "split"), contentType);
+        byte[] key = key(request);
+        String keyFrom = parameter(request, "key_from");
+        if (key != null && keyFrom != null) {
+            throw refusal("key_from", "'key_from' cannot be combined with a key for all events.");
+        }
+        String messageId = request.getHeader(MESSAGE_ID);
+        if (messageId != null && split != Split.NONE) {
+            throw refusal(MESSAGE_ID, MESSAGE_ID + " is the id of a single event, so the body must not be split.");
+        }
+        var shared = new EventAttributes(key, contentType, KeptHeaders.of(request, parameter(request, "keep_headers")));
+        return new EventForm(split, shared, keyFrom == null ? null : new KeyPointer(keyFrom), messageId, atomic);
+    }
+
+    private static Split split(@Nullable String text, @Nullable String contentType) {
+        if (text == null) {
+            return Split.of(contentType);
+        }
+        return switch (text.toLowerCase(Locale.ROOT)) {
+            case "none" -> Split.NONE;
+            case "lines" -> Split.LINES;
+            case "array" -> Split.ARRAY;
+            default -> throw refusal("split", "'split' must be none, lines or array.");
+        };
+    }
+
+    /** A parameter is UTF-8; a header has one char for each byte. */
+    private static byte @Nullable [] key(HttpServletRequest request) {
+        String parameter = parameter(request, "key");
+        String header = request.getHeader(KEY);
+        byte[] fromHeader = header == null ? null : header.getBytes(ISO_8859_1);
+        if (parameter == null) {
+            return fromHeader;
+        }
+        byte[] key = parameter.getBytes(UTF_8);
+        if (fromHeader != null && !Arrays.equals(key, fromHeader)) {
+            throw refusal("key", "'key' and " + KEY + " differ. Send only one of them.");
+        }
+        return key;
+    }
+
+    private static Partitioning partitioning(HttpServletRequest request, byte @Nullable [] key) {
+        String parameter = parameter(request, "partition_id");
+        String header = request.getHeader(PARTITION);
+        if (parameter == null && header == null) {
+            return key == null ? Partitioning.BALANCED : new Partitioning.MessagesKey(key);
+        }
+        long partition = WireValues.u32(parameter, "partition_id", WireValues.u32(header, PARTITION, 0));
+        if (partition != WireValues.u32(header, PARTITION, partition)) {
+            throw refusal("partition_id", "'partition_id' and " + PARTITION + " differ. Send only one of them.");
+        }
+        return new Partitioning.PartitionId(partition);
+    }
+
+    private static byte @Nullable [] idempotencyKey(HttpServletRequest request, WriteOptions options) {
+        String idFrom = parameter(request, "id_from");
+        String header = idFrom == null ? IDEMPOTENCY_KEY : KeptHeaders.checked(idFrom, "id_from");
+        if (request.getHeader(header) == null) {
+            if (idFrom != null) {
+                throw refusal(
+                        "id_from", "The header that 'id_from' names is missing, so a retry could not be recognised.");
+            }
+            return null;
+        }
+        Enumeration<String> values = request.getHeaders(header);
+        String value = values.nextElement();
+        while (values.hasMoreElements()) {
+            if (!values.nextElement().equals(value)) {
+                throw refusal(header, "The header " + header + " appears more than once, with different values.");
+            }
+        }
+        // The standard for this header puts the key in quotes, and most senders do not.
+        String key = value.length() >= 2 && value.startsWith("\"") && value.endsWith("\"")
+                ? value.substring(1, value.length() - 1)
+                : value;
+        if (key.isEmpty()) {
+            throw refusal(header, "The header " + header + " must not be empty.");
+        }
+        if (options.producer() != null) {
+            throw refusal(
+                    header,
+                    "An idempotency key cannot be combined with " + WriteHeaders.PRODUCER_ID
+                            + ". Either makes a retry safe.");
+        }
+        return key.getBytes(ISO_8859_1);
+    }
+
+    private static KeptlogException refusal(String field, String reason) {
+        return new KeptlogException(ErrorCode.BAD_REQUEST, reason, field);
+    }
+}

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.archive;
+
+import io.keptlog.domain.ArchiveStatus;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability.AtRisk;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.service.send.ProduceService;
+import io.keptlog.storage.Archive;
+import io.keptlog.storage.PartitionLog;
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** What requests and retention ask of the archive, on a server that may have none. Thread-safe. */
+public final class ArchiveService {
+    public static final ArchiveService NONE = new ArchiveService(null, Duration.ZERO);
+
+    private static final String HEADER = "Keptlog-Durability";
+
+    private final @Nullable Archive archive;
+    private final Duration timeout;
+
+    /** @param timeout how long a write waits for the archive */
+    public ArchiveService(@Nullable Archive archive, Duration timeout) {
+        this.archive = archive;
+        this.timeout = timeout;
+    }
+
+    /** Call before anything is stored. */
+    public void require() {
+        if (archive == null) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "The durability 'archived' needs an archive, and this server has none (keptlog.archive.url). Nothing was stored.",
+                    HEADER);
+        }
+    }
+
+    /** Null without an archive. */
+    public @Nullable Long archivedEnd(PartitionRef ref, long incarnation) {
+        return archive == null ? null : archive.archivedEnd(ref, incarnation);
+    }
+
+    /** Waits until persisted messages are in the archive as well; returns whether all are. */
+    public boolean await(List<ProduceService.Receipt> receipts) {
+        var deadline = Deadline.in(timeout);
+        return archive != null
+                && receipts.stream()
+                        .allMatch(one -> archive.await(
+                                one.partition(), one.incarnation(), one.baseOffset(), one.endOffset(), deadline));
+    }
+
+    /** The same for everything before a flush. */
+    public boolean await(ProduceService.Flushed flushed) {
+        PartitionSpec partition = flushed.partition();
+        return archive != null
+                && archive.await(
+                        partition.ref(),
+                        partition.incarnation(),
+                        flushed.endOffset(),
+                        flushed.endOffset(),
+                        Deadline.in(timeout));
+    }
+
+    /** The error for messages that are not. The caller adds its receipt. */
+    public static KeptlogException timedOut() {
+        return new KeptlogException(
+                ErrorCode.ARCHIVE_TIMEOUT,
+                "The messages are stored and persisted on the server, but the archive has not confirmed them. Do not send them again;"
+                        + " to wait once more, flush the partition with the durability 'archived'.");
+    }
+
+    /** Null without an archive. */
+    public @Nullable ArchiveStatus status() {
+        return archive == null ? null : archive.status();
+    }
+
+    public AtRisk behind(PartitionLog log) {
+        return archive == null ? AtRisk.NOTHING : archive.behind(log);
+    }
+
+    /** Retention may delete the messages before this offset. */
+    public long deletableEnd(PartitionSpec partition) {
+        return archive == null ? Long.MAX_VALUE : archive.deletableEnd(partition);
+    }
+}

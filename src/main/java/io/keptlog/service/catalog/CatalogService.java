@@ -1,0 +1,468 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.catalog;
+
+import com.google.common.collect.Lists;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionContext;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.StoredCompression;
+import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.IdempotencyWindow;
+import io.keptlog.domain.catalog.StreamEntry;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
+import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
+import io.keptlog.service.CatalogLookup;
+import io.keptlog.service.CatalogLookup.Missing;
+import io.keptlog.service.FormatGate;
+import io.keptlog.service.Micros;
+import io.keptlog.service.OpenLogs;
+import io.keptlog.service.catalog.PartitionCreator.Creation;
+import io.keptlog.service.catalog.PartitionCreator.Incarnations;
+import io.keptlog.service.catalog.TopicOption.OptionSpec;
+import io.keptlog.service.catalog.TopicOption.OptionValue;
+import io.keptlog.service.catalog.TopicOption.TopicSettings;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.PartitionLog.LogStatus;
+import io.keptlog.storage.Replication;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Streams, topics and partitions: create, read, update, purge, delete. A change that returned is durable, and new partitions can be used at
+ * once; a change that threw was not made, unless the code is SYNC_FAILED. Ids are never reused. The files and offsets of what was deleted are
+ * removed in the background. Reading never waits: a log that is not open counts as empty.
+ *
+ * <p>Every method that names a stream or topic throws STREAM_ID_NOT_FOUND or TOPIC_ID_NOT_FOUND if it does not exist; the get methods throw
+ * NOT_FOUND.
+ */
+public final class CatalogService {
+    private static final int PARTITIONS_PER_REQUEST_MAX = 1000;
+    /** Limits the size of a topic's catalog record and of its reply. */
+    private static final int PARTITIONS_PER_TOPIC_MAX = 10_000;
+
+    /** Also on a single node, which refuses them. */
+    public static final Set<String> STREAM_OPTION_KEYS = Set.of(
+            StreamOptions.ENSEMBLE_SIZE,
+            StreamOptions.WRITE_QUORUM,
+            StreamOptions.ACK_QUORUM,
+            StreamOptions.GUARANTEE_WRITE_QUORUM);
+
+    /** The id of a stream or topic that does not exist. */
+    public static final int ABSENT = -1;
+
+    private final Catalog catalog;
+    private final OpenLogs openLogs;
+    private final PartitionCreator creator;
+    private final DeletionWorker deletions;
+    private final InstantSource clock;
+    private final StreamOptions streamOptions;
+
+    /** @param replication empty on a single node, whose streams have no options */
+    public CatalogService(
+            Catalog catalog,
+            OpenLogs openLogs,
+            PartitionCreator creator,
+            DeletionWorker deletions,
+            InstantSource clock,
+            Optional<Replication> replication) {
+        this.catalog = catalog;
+        this.openLogs = openLogs;
+        this.creator = creator;
+        this.deletions = deletions;
+        this.clock = clock;
+        this.streamOptions = new StreamOptions(replication.map(Replication::defaultPolicy));
+    }
+
+    // Streams
+
+    /** Sorted by id. */
+    public List<StreamView> streams() {
+        return Lists.transform(List.copyOf(catalog.state().streams().values()), this::view);
+    }
+
+    public StreamView stream(Identifier stream) {
+        return view(CatalogLookup.stream(catalog.state(), stream, Missing.PLAIN));
+    }
+
+    public StreamView createStream(String name, Map<String, String> options) {
+        CatalogLookup.requireName(name, ErrorCode.INVALID_STREAM_NAME);
+        Map<String, String> canonical = streamOptions.patched(Map.of(), options);
+        CatalogChange.StreamCreated created = catalog.change(state -> {
+            requireFree(state, name, ABSENT);
+            return new CatalogChange.StreamCreated(state.nextStreamId(), Micros.now(clock), name, canonical);
+        });
+        return stream(new Identifier.Numeric(created.streamId()));
+    }
+
+    /**
+     * @param name null = unchanged
+     * @param options those that are not named keep their value
+     * @param reset keys of options that return to the server's default
+     */
+    public void updateStream(Identifier stream, @Nullable String name, Map<String, String> options, Set<String> reset) {
+        if (name != null) {
+            CatalogLookup.requireName(name, ErrorCode.INVALID_STREAM_NAME);
+        }
+        streamOptions.updated(Map.of(), options, reset);
+        catalog.change(state -> {
+            StreamEntry current = CatalogLookup.stream(state, stream, Missing.SPECIFIC);
+            String newName = name == null ? current.name() : name;
+            requireFree(state, newName, current.id());
+            return new CatalogChange.StreamUpdated(
+                    current.id(), newName, streamOptions.updated(current.options(), options, reset));
+        });
+    }
+
+    private static void requireFree(CatalogState state, String name, int ownId) {
+        StreamEntry other = state.findStream(new Identifier.Name(name));
+        if (other != null && other.id() != ownId) {
+            throw new KeptlogException(
+                    ErrorCode.STREAM_NAME_ALREADY_EXISTS, "A stream named '" + name + "' already exists.", "name");
+        }
+    }
+
+    public void deleteStream(Identifier stream) {
+        catalog.change(state -> new CatalogChange.StreamDeleted(
+                CatalogLookup.stream(state, stream, Missing.SPECIFIC).id()));
+        deletions.wake();
+    }
+
+    // Topics
+
+    /** The stream's topics, sorted by id; empty if the stream does not exist. */
+    public List<TopicView> topics(Identifier stream) {
+        StreamEntry found = catalog.state().findStream(stream);
+        return found == null ? List.of() : topicsOf(found);
+    }
+
+    public TopicView topic(Identifier stream, Identifier topic) {
+        CatalogState state = catalog.state();
+        StreamEntry parent = CatalogLookup.stream(state, stream, Missing.PLAIN);
+        return view(CatalogLookup.topic(state, stream, topic, Missing.PLAIN), streamOptions.copies(parent.options()));
+    }
+
+    public TopicView createTopic(Identifier stream, String name, long partitionsCount, TopicSettings settings) {
+        CatalogLookup.requireName(name, ErrorCode.INVALID_TOPIC_NAME);
+        requirePartitionsCount(partitionsCount, 0);
+        TopicOptions options = TopicOption.forCreation(settings, (int) partitionsCount);
+        requireReadableByAll(options);
+        CatalogChange.TopicCreated created = creator.create((state, incarnations) -> {
+            StreamEntry parent = CatalogLookup.stream(state, stream, Missing.SPECIFIC);
+            requireFree(parent, name, ABSENT);
+            TopicOption.checkReplication(settings, streamOptions.copies(parent.options()));
+            long now = Micros.now(clock);
+            List<PartitionEntry> partitions = incarnations.entries(0, (int) partitionsCount, now);
+            var topic = new TopicEntry(
+                    parent.id(), parent.nextTopicId(), now, name, options, partitions, 0, new TreeMap<>());
+            return new Creation<>(
+                    new CatalogChange.TopicCreated(parent.id(), topic.id(), now, name, options, partitions),
+                    topic.specs());
+        });
+        return topic(new Identifier.Numeric(created.streamId()), new Identifier.Numeric(created.topicId()));
+    }
+
+    /**
+     * @param name null = unchanged
+     * @param settings what they leave out stays as it is
+     */
+    public TopicView updateTopic(Identifier stream, Identifier topic, @Nullable String name, TopicSettings settings) {
+        if (name != null) {
+            CatalogLookup.requireName(name, ErrorCode.INVALID_TOPIC_NAME);
+        }
+        CatalogChange.TopicUpdated updated = catalog.change(state -> {
+            TopicEntry current = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
+            TopicOptions options = TopicOption.forUpdate(current.options(), settings);
+            requireReadableByAll(options);
+            String newName = name == null ? current.name() : name;
+            requireFree(CatalogLookup.stream(state, stream, Missing.SPECIFIC), newName, current.id());
+            return new CatalogChange.TopicUpdated(current.streamId(), current.id(), newName, options);
+        });
+        return topic(new Identifier.Numeric(updated.streamId()), new Identifier.Numeric(updated.topicId()));
+    }
+
+    private void requireReadableByAll(TopicOptions options) {
+        if (options.storedCompression() != StoredCompression.NONE) {
+            new FormatGate(catalog).require("Compressed topics");
+        }
+    }
+
+    private static void requireFree(StreamEntry stream, String name, int ownId) {
+        TopicEntry other = stream.findTopic(new Identifier.Name(name));
+        if (other != null && other.id() != ownId) {
+            throw new KeptlogException(
+                    ErrorCode.TOPIC_NAME_ALREADY_EXISTS,
+                    "A topic named '" + name + "' already exists in this stream.",
+                    "name");
+        }
+    }
+
+    public void deleteTopic(Identifier stream, Identifier topic) {
+        catalog.change(state -> {
+            TopicEntry entry = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
+            return new CatalogChange.TopicDeleted(entry.streamId(), entry.id());
+        });
+        deletions.wake();
+    }
+
+    // Partitions
+
+    public void addPartitions(Identifier stream, Identifier topic, long count) {
+        requirePartitionsCount(count, 1);
+        creator.create((state, incarnations) -> {
+            TopicEntry current = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
+            requireResizable(current);
+            int total = current.partitions().size() + (int) count;
+            if (total > PARTITIONS_PER_TOPIC_MAX) {
+                throw new KeptlogException(
+                        ErrorCode.TOO_MANY_PARTITIONS,
+                        "A topic can have at most " + PARTITIONS_PER_TOPIC_MAX + " partitions; this would make " + total
+                                + ".",
+                        "partitions_count");
+            }
+            TopicOption.checkPreallocation(current.options(), total);
+            List<PartitionEntry> added =
+                    incarnations.entries(current.partitions().size(), (int) count, Micros.now(clock));
+            return new Creation<>(
+                    new CatalogChange.PartitionsAdded(current.streamId(), current.id(), added),
+                    added.stream().map(current::spec).toList());
+        });
+    }
+
+    /** Removes the last {@code count} partitions. */
+    public void removePartitions(Identifier stream, Identifier topic, long count) {
+        requirePartitionsCount(count, 1);
+        catalog.change(state -> {
+            TopicEntry current = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
+            requireResizable(current);
+            if (count > current.partitions().size()) {
+                throw new KeptlogException(
+                        ErrorCode.INVALID_PARTITIONS_COUNT,
+                        "The topic has only " + current.partitions().size() + " partitions.",
+                        "partitions_count");
+            }
+            return new CatalogChange.PartitionsRemoved(current.streamId(), current.id(), (int) count);
+        });
+        deletions.wake();
+    }
+
+    private static void requireResizable(TopicEntry topic) {
+        if (topic.options().hasFixedPartitions()) {
+            throw new KeptlogException(
+                    ErrorCode.PARTITION_RESIZE_DISABLED,
+                    "The topic was created with partition_resize_policy=fixed, so its "
+                            + topic.partitions().size() + " partitions cannot become more or fewer.",
+                    "partitions_count");
+        }
+    }
+
+    private static void requirePartitionsCount(long count, int min) {
+        if (count < min || count > PARTITIONS_PER_REQUEST_MAX) {
+            throw new KeptlogException(
+                    ErrorCode.TOO_MANY_PARTITIONS,
+                    "'partitions_count' must be from " + min + " to " + PARTITIONS_PER_REQUEST_MAX + "; got " + count
+                            + ".",
+                    "partitions_count");
+        }
+    }
+
+    /**
+     * Deletes all messages and stored offsets of the topic: each partition is replaced by a new, empty incarnation with the same number.
+     */
+    public void purgeTopic(Identifier stream, Identifier topic) {
+        creator.create((state, incarnations) -> {
+            TopicEntry current = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
+            return purge(incarnations, current.streamId(), List.of(current));
+        });
+        deletions.wake();
+    }
+
+    /** Purges every topic of the stream in one step. */
+    public void purgeStream(Identifier stream) {
+        creator.create((state, incarnations) -> {
+            StreamEntry current = CatalogLookup.stream(state, stream, Missing.SPECIFIC);
+            return purge(incarnations, current.id(), current.topics().values());
+        });
+        deletions.wake();
+    }
+
+    private Creation<CatalogChange.TopicsPurged> purge(
+            Incarnations incarnations, int streamId, Collection<TopicEntry> topics) {
+        long now = Micros.now(clock);
+        Map<Integer, List<PartitionEntry>> byTopic = new TreeMap<>();
+        List<PartitionSpec> specs = new ArrayList<>();
+        for (TopicEntry topic : topics) {
+            List<PartitionEntry> fresh =
+                    incarnations.entries(0, topic.partitions().size(), now);
+            byTopic.put(topic.id(), fresh);
+            fresh.forEach(p -> specs.add(topic.spec(p)));
+        }
+        return new Creation<>(new CatalogChange.TopicsPurged(streamId, byTopic), specs);
+    }
+
+    // Ids and options
+
+    /** The id, or {@link #ABSENT}. With it, permissions can be checked before the caller learns whether the stream exists. */
+    public int streamId(Identifier stream) {
+        StreamEntry found = catalog.state().findStream(stream);
+        return found == null ? ABSENT : found.id();
+    }
+
+    /** The id, or {@link #ABSENT}. */
+    public int topicId(int streamId, Identifier topic) {
+        StreamEntry stream = catalog.state().streams().get(streamId);
+        TopicEntry found = stream == null ? null : stream.findTopic(topic);
+        return found == null ? ABSENT : found.id();
+    }
+
+    /**
+     * The options that exist, so that clients can discover them.
+     *
+     * @param scope topic, stream or user
+     */
+    public List<OptionSpec> options(String scope) {
+        return switch (scope) {
+            case "topic" -> OptionSpec.TOPIC;
+            case "stream" -> streamOptions.specs();
+            case "user" -> List.of();
+            default -> throw new KeptlogException(
+                    ErrorCode.INVALID_COMMAND, "'scope' must be topic, stream or user.", "scope");
+        };
+    }
+
+    /** How many copies of each message a stream with these options keeps. */
+    public int copies(Map<String, String> options) {
+        return streamOptions.copies(streamOptions.patched(Map.of(), options));
+    }
+
+    public int copies(Identifier stream) {
+        return streamOptions.copies(
+                CatalogLookup.stream(catalog.state(), stream, Missing.SPECIFIC).options());
+    }
+
+    /** Whether a topic that is created with these settings has this value of the option, in whatever way the value is written. */
+    public static boolean takesEffect(TopicSettings settings, String key, String value) {
+        List<String> effective = values(settings);
+        var options = new TreeMap<>(settings.options());
+        options.put(key, value);
+        try {
+            return values(new TopicSettings(settings.members(), options)).equals(effective);
+        } catch (KeptlogException invalid) {
+            return false;
+        }
+    }
+
+    private static List<String> values(TopicSettings settings) {
+        return OptionValue.of(TopicOption.forCreation(settings, 0), 1).stream()
+                .map(OptionValue::value)
+                .toList();
+    }
+
+    // Entries with the present size of their logs. Their lists, and the replies made of them, create each element when
+    // it is read: a long
+    // reply that a client does not read then takes no more memory than references to the catalog's own entries.
+
+    public record StreamView(StreamEntry entry, List<OptionValue> options, List<TopicView> topics) {
+        public long sizeBytes() {
+            return topics.stream().mapToLong(TopicView::sizeBytes).sum();
+        }
+
+        public long messages() {
+            return topics.stream().mapToLong(TopicView::messages).sum();
+        }
+    }
+
+    /** @param copies how many copies of each message the stream keeps */
+    public record TopicView(TopicEntry entry, int copies, List<OptionValue> options, List<PartitionView> partitions) {
+        public long sizeBytes() {
+            return partitions.stream().mapToLong(PartitionView::sizeBytes).sum();
+        }
+
+        /** The size without compression. */
+        public long originalSizeBytes() {
+            return partitions.stream()
+                    .mapToLong(PartitionView::originalSizeBytes)
+                    .sum();
+        }
+
+        public long messages() {
+            return partitions.stream().mapToLong(PartitionView::messages).sum();
+        }
+
+        /** How far back every partition still knows all idempotency keys: the topic's window, or less if memory was short. */
+        public long idempotencyReachMicros(long nowMicros) {
+            long dropped = partitions.stream()
+                    .mapToLong(PartitionView::keysDroppedMicros)
+                    .max()
+                    .orElse(0);
+            return Math.clamp(
+                    nowMicros - dropped, 0, TimeUnit.SECONDS.toMicros(IdempotencyWindow.seconds(entry.options())));
+        }
+    }
+
+    /**
+     * A partition as clients see it.
+     *
+     * @param context the present incarnation
+     * @param segments 0 when the log is not open
+     * @param currentOffset offset of the newest visible message, 0 when there is none; deleting segments does not lower it
+     * @param messages stored and visible
+     * @param keysDroppedMicros see {@link LogStatus}
+     */
+    public record PartitionView(
+            int id,
+            long createdAtMicros,
+            PartitionContext context,
+            int segments,
+            long currentOffset,
+            long sizeBytes,
+            long originalSizeBytes,
+            long messages,
+            long keysDroppedMicros) {}
+
+    private StreamView view(StreamEntry stream) {
+        return new StreamView(stream, OptionValue.of(stream.options()), topicsOf(stream));
+    }
+
+    private List<TopicView> topicsOf(StreamEntry stream) {
+        int copies = streamOptions.copies(stream.options());
+        return Lists.transform(List.copyOf(stream.topics().values()), topic -> view(topic, copies));
+    }
+
+    private TopicView view(TopicEntry topic, int copies) {
+        return new TopicView(
+                topic,
+                copies,
+                OptionValue.of(topic.options(), copies),
+                Lists.transform(topic.partitions(), p -> view(topic, p)));
+    }
+
+    private PartitionView view(TopicEntry topic, PartitionEntry partition) {
+        PartitionSpec spec = topic.spec(partition);
+        PartitionContext context = PartitionContext.of(spec);
+        LogStatus status = openLogs.statusNow(spec);
+        return status == null
+                ? new PartitionView(partition.id(), partition.createdAtMicros(), context, 0, 0, 0, 0, 0, 0)
+                : new PartitionView(
+                        partition.id(),
+                        partition.createdAtMicros(),
+                        context,
+                        status.segments(),
+                        Math.max(0, status.visibleEnd() - 1),
+                        status.sizeBytes(),
+                        status.sizeBytes() + status.savedBytes(),
+                        Math.max(0, status.visibleEnd() - status.firstOffset()),
+                        status.keysDroppedMicros());
+    }
+}

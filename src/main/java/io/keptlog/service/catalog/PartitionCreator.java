@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.catalog;
+
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
+import io.keptlog.service.OpenLogs;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.PartitionLogs;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BiFunction;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Creates partitions: first their files, then the durable record in the catalog, then the open logs. A crash between two steps leaves either
+ * nothing or a partition that the next start opens.
+ *
+ * <p>Creating files can take long, and the catalog must accept other changes meanwhile. So the change is decided twice: the first decision
+ * says which files are needed, and the second one, after they were created, is recorded only if it needs the same files. Thread-safe;
+ * requests that create partitions run one after the other, so that a later incarnation never meets the opening of an earlier one.
+ */
+public final class PartitionCreator {
+    /** How long a request that creates partitions waits for its turn, and how long the creation of its files may take. */
+    private static final int PARTITIONS_PREPARE_MAX_MILLIS = 30_000;
+
+    private static final Logger LOG = LoggerFactory.getLogger(PartitionCreator.class);
+
+    private final Catalog catalog;
+    private final PartitionLogs logs;
+    private final OpenLogs openLogs;
+    private final SecureRandom random = new SecureRandom();
+    private final Duration timeout;
+    private final ReentrantLock creating = new ReentrantLock();
+
+    public PartitionCreator(Catalog catalog, PartitionLogs logs, OpenLogs openLogs) {
+        this(catalog, logs, openLogs, Duration.ofMillis(PARTITIONS_PREPARE_MAX_MILLIS));
+    }
+
+    /** @param timeout how long a request waits for its turn, and how long the creation of its files may take */
+    PartitionCreator(Catalog catalog, PartitionLogs logs, OpenLogs openLogs, Duration timeout) {
+        this.catalog = catalog;
+        this.logs = logs;
+        this.openLogs = openLogs;
+        this.timeout = timeout;
+    }
+
+    record Creation<C extends CatalogChange>(C change, List<PartitionSpec> specs) {}
+
+    /** Gives new partitions their incarnation numbers: the same ones each time that a request is decided. */
+    static final class Incarnations {
+        private final SplittableRandom random;
+
+        private Incarnations(long seed) {
+            random = new SplittableRandom(seed);
+        }
+
+        /** Entries for {@code count} new partitions, numbered from {@code firstId}. */
+        List<PartitionEntry> entries(int firstId, int count, long nowMicros) {
+            var entries = new ArrayList<PartitionEntry>(count);
+            for (int i = 0; i < count; i++) {
+                entries.add(new PartitionEntry(firstId + i, nowMicros, next()));
+            }
+            return entries;
+        }
+
+        /** Random, so that no incarnation is mistaken for another one; 0 means "unknown" in reports. */
+        private long next() {
+            long value = random.nextLong();
+            while (value == 0) {
+                value = random.nextLong();
+            }
+            return value;
+        }
+    }
+
+    /** The decided change needs other files than those that were created. */
+    private static final class OtherFilesNeeded extends RuntimeException {
+        private final transient List<PartitionSpec> specs;
+
+        OtherFilesNeeded(List<PartitionSpec> specs) {
+            super(null, null, false, false);
+            this.specs = specs;
+        }
+    }
+
+    /**
+     * @param decide has no side effects, because it runs several times; throws KeptlogException to refuse
+     * @return the recorded change; its logs are open
+     * @throws KeptlogException what {@code decide} throws, SERVER_BUSY (the disk is too slow), NO_SPACE, CATALOG_FENCED: nothing changed;
+     *     SYNC_FAILED: the change may have been recorded
+     */
+    <C extends CatalogChange> C create(BiFunction<CatalogState, Incarnations, Creation<C>> decide) {
+        if (!Deadline.in(timeout).tryLock(creating)) {
+            throw KeptlogException.retryable(
+                    ErrorCode.SERVER_BUSY, "The server is still creating other partitions; nothing was changed.", 1);
+        }
+        try {
+            long seed = random.nextLong();
+            Deadline deadline = Deadline.in(timeout);
+            List<PartitionSpec> prepared = List.of();
+            while (true) {
+                try {
+                    return recordAndOpen(decide, seed, prepared);
+                } catch (OtherFilesNeeded e) {
+                    prepare(e.specs, deadline);
+                    prepared = e.specs;
+                }
+            }
+        } finally {
+            creating.unlock();
+        }
+    }
+
+    private void prepare(List<PartitionSpec> specs, Deadline deadline) {
+        for (int i = 0; i < specs.size(); i++) {
+            if (deadline.passed()) {
+                discard(specs.subList(0, i));
+                throw KeptlogException.retryable(
+                        ErrorCode.SERVER_BUSY,
+                        "The disk is too slow to create " + specs.size() + " partitions at once: it created " + i
+                                + " in " + timeout.toMillis() + " ms. Nothing was changed; create fewer at a time.",
+                        1);
+            }
+            try {
+                logs.prepare(specs.subList(i, i + 1));
+            } catch (RuntimeException e) {
+                discard(specs.subList(0, i));
+                throw e;
+            }
+        }
+    }
+
+    private <C extends CatalogChange> C recordAndOpen(
+            BiFunction<CatalogState, Incarnations, Creation<C>> decide, long seed, List<PartitionSpec> prepared) {
+        openLogs.opening(prepared);
+        try {
+            C change = record(decide, seed, prepared);
+            open(prepared);
+            return change;
+        } finally {
+            openLogs.opened(prepared);
+        }
+    }
+
+    private <C extends CatalogChange> C record(
+            BiFunction<CatalogState, Incarnations, Creation<C>> decide, long seed, List<PartitionSpec> prepared) {
+        boolean unused = true;
+        try {
+            C change = catalog.change(
+                    state -> {
+                        Creation<C> creation = decide.apply(state, new Incarnations(seed));
+                        if (!creation.specs().equals(prepared)) {
+                            throw new OtherFilesNeeded(creation.specs());
+                        }
+                        return creation.change();
+                    },
+                    () -> openLate(prepared));
+            unused = false;
+            return change;
+        } catch (KeptlogException e) {
+            unused = e.code() != ErrorCode.SYNC_FAILED;
+            throw e;
+        } finally {
+            if (unused) {
+                discard(prepared);
+            }
+        }
+    }
+
+    private void discard(List<PartitionSpec> specs) {
+        try {
+            // A change that another server has already seen was recorded, whatever this server was told.
+            logs.discard(specs.stream().filter(spec -> !isInCatalog(spec)).toList());
+        } catch (KeptlogException e) {
+            LOG.warn("Files for partitions that were not created could not be removed: {}", e.reason());
+        }
+    }
+
+    private void open(List<PartitionSpec> specs) {
+        try {
+            logs.open(specs);
+        } catch (RuntimeException e) {
+            throw KeptlogException.causedBy(
+                    e,
+                    ErrorCode.SYNC_FAILED,
+                    "The partitions were created, but cannot be used until the server is restarted.");
+        }
+    }
+
+    /** Runs if the disk confirms the record after the request was told that the outcome is unknown. */
+    private void openLate(List<PartitionSpec> specs) {
+        creating.lock();
+        try {
+            open(specs.stream().filter(this::isInCatalog).toList());
+        } catch (KeptlogException e) {
+            LOG.error("New partitions cannot be used until the server is restarted", e);
+        } finally {
+            creating.unlock();
+        }
+    }
+
+    private boolean isInCatalog(PartitionSpec spec) {
+        TopicEntry topic =
+                catalog.state().findTopic(spec.ref().streamId(), spec.ref().topicId());
+        return topic != null && topic.partitions().stream().anyMatch(p -> p.incarnation() == spec.incarnation());
+    }
+}

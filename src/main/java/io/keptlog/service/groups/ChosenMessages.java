@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.groups;
+
+import io.keptlog.domain.Durability.Visibility;
+import io.keptlog.domain.message.RecordReader;
+import io.keptlog.domain.message.Slice;
+import io.keptlog.storage.PartitionLog;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Reads some messages of a partition by their offsets. Neighbours are read together, and only one slice is pinned at a time. */
+public final class ChosenMessages {
+    /** Messages in between that are read in vain rather than with another read, which may go to another broker. */
+    private static final int SKIPPED_MAX = 32;
+
+    private static final long READ_BYTES = 1 << 20;
+
+    private final PartitionLog log;
+    private final long[] offsets;
+
+    /** @param offsets ascending */
+    ChosenMessages(PartitionLog log, long[] offsets) {
+        this.log = log;
+        this.offsets = offsets;
+    }
+
+    public interface Visitor<X extends Exception> {
+        /**
+         * @param index of the message's offset among those that were chosen
+         * @param message valid during this call
+         */
+        void visit(int index, RecordReader message) throws X;
+    }
+
+    /** @return where chosen messages were missing: deleted or damaged since they were chosen */
+    public <X extends Exception> List<Slice.Gap> forEach(Visitor<X> visitor) throws X {
+        var gaps = new ArrayList<Slice.Gap>();
+        int next = 0;
+        while (next < offsets.length) {
+            int last = next;
+            while (last + 1 < offsets.length && offsets[last + 1] - offsets[last] <= SKIPPED_MAX + 1) {
+                last++;
+            }
+            try (Slice slice =
+                    log.read(offsets[next], (int) (offsets[last] - offsets[next] + 1), READ_BYTES, Visibility.TOPIC)) {
+                Slice.Gap gap = slice.gap();
+                if (gap == null && slice.count() == 0) {
+                    gap = new Slice.Gap(offsets[next], offsets[offsets.length - 1] + 1, Slice.Gap.Reason.RECOVERY);
+                }
+                if (gap != null) {
+                    gaps.add(gap);
+                    while (next < offsets.length && offsets[next] < gap.toOffset()) {
+                        next++;
+                    }
+                }
+                next = visit(slice, next, visitor);
+            }
+        }
+        return gaps;
+    }
+
+    private <X extends Exception> int visit(Slice slice, int first, Visitor<X> visitor) throws X {
+        int next = first;
+        for (Slice.RecordRun run : slice.runs()) {
+            for (var message = new RecordReader(run); next < offsets.length && message.next(); ) {
+                if (message.offset() == offsets[next]) {
+                    visitor.visit(next++, message);
+                }
+            }
+        }
+        return next;
+    }
+}

@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.groups;
+
+import io.keptlog.claims.GroupActions;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.domain.claims.DeadLetterHeaders;
+import io.keptlog.domain.claims.Progress.DeadLetter;
+import io.keptlog.domain.message.BatchBuilder;
+import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.domain.message.HeaderKind;
+import io.keptlog.domain.message.RecordLayout;
+import io.keptlog.domain.message.RecordReader;
+import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.service.CatalogLookup;
+import io.keptlog.service.CatalogLookup.Missing;
+import io.keptlog.service.send.ProduceService;
+import io.keptlog.service.send.ProduceService.Partitioning;
+import io.keptlog.service.send.ProduceService.Pending;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.PartitionLog;
+import java.lang.foreign.ValueLayout;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.ArrayList;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Copies dead letters to their topic, and pauses a group that has too many in a row. After a failure some copies may be stored. Thread-safe. */
+public final class DeadLetterService implements GroupActions {
+    private static final Logger LOG = LoggerFactory.getLogger(DeadLetterService.class);
+    /** One call starts no further copy after this time. */
+    private static final int COPYING_MAX_MILLIS = 1_000;
+
+    private final Catalog catalog;
+    private final ProduceService produce;
+    private final BufferPool pool;
+
+    public DeadLetterService(Catalog catalog, ProduceService produce, BufferPool pool) {
+        this.catalog = catalog;
+        this.produce = produce;
+        this.pool = pool;
+    }
+
+    @Override
+    public int copyDeadLetters(TopicEntry topic, GroupEntry group, PartitionLog source, List<DeadLetter> letters) {
+        TopicEntry target = DeadLetterTopics.require(catalog.state(), topic.streamId(), group);
+        var move = new Move(topic, group, source, target);
+        var deadline = Deadline.inMillis(COPYING_MAX_MILLIS);
+        int copied = 0;
+        try {
+            do {
+                move.append(letters.get(copied));
+                copied++;
+            } while (copied < letters.size() && !deadline.passed());
+        } catch (KeptlogException e) {
+            // Otherwise the next call begins with this message and reports its failure, and the earlier ones are not
+            // copied again.
+            if (copied == 0) {
+                throw e;
+            }
+        }
+        move.appended.forEach(produce::await);
+        return copied;
+    }
+
+    private final class Move {
+        private final TopicEntry topic;
+        private final GroupEntry group;
+        private final PartitionLog source;
+        private final TopicEntry target;
+        private final int partitionId;
+        private final List<Pending> appended = new ArrayList<>();
+
+        Move(TopicEntry topic, GroupEntry group, PartitionLog source, TopicEntry target) {
+            this.topic = topic;
+            this.group = group;
+            this.source = source;
+            this.target = target;
+            this.partitionId = source.spec().ref().partitionId();
+        }
+
+        void append(DeadLetter letter) {
+            List<Gap> gaps = new ChosenMessages(source, new long[] {letter.offset()})
+                    .forEach((index, message) -> append(letter, message));
+            for (Gap gap : gaps) {
+                if (gap.reason() == Gap.Reason.RECOVERY) {
+                    throw new KeptlogException(
+                            ErrorCode.TRANSIENT_NOT_ACCEPTED, "Message " + letter.offset() + " cannot be read yet.");
+                }
+                LOG.warn(
+                        "A dead letter was gone before it could be copied: partition={} group={} offset={} gap={}",
+                        source.spec().ref(),
+                        group.id(),
+                        letter.offset(),
+                        gap);
+            }
+        }
+
+        private void append(DeadLetter letter, RecordReader message) {
+            EventAttributes attributes = attributes(letter, message.attributes());
+            byte[] key = attributes.key();
+            Partitioning partitioning = key != null
+                    ? new Partitioning.MessagesKey(key)
+                    : new Partitioning.PartitionId(
+                            partitionId % Math.max(1, target.partitions().size()));
+            int bytes = RecordLayout.HEADER_BYTES
+                    + message.headersLength()
+                    + message.payloadLength()
+                    + attributes.storedLength();
+            try (var copy = new BatchBuilder(pool, bytes)) {
+                copy.attributes(attributes);
+                copy.begin();
+                copyUserHeaders(message, copy);
+                copy.payload(
+                        bytes(message, message.payloadPosition(), message.payloadLength()), 0, message.payloadLength());
+                copy.end(message.idHigh(), message.idLow(), message.originTimestampMicros());
+                appended.add(produce.append(
+                        produce.route(
+                                new Identifier.Numeric(target.streamId()),
+                                new Identifier.Numeric(target.id()),
+                                partitioning,
+                                Durability.PERSISTED),
+                        copy.build()));
+            }
+        }
+
+        /** A message whose own headers leave no room must not hold up all later dead letters. */
+        private EventAttributes attributes(DeadLetter letter, EventAttributes original) {
+            try {
+                return DeadLetterHeaders.added(original, topic.name(), group.name(), partitionId, letter);
+            } catch (KeptlogException full) {
+                LOG.warn(
+                        "A dead letter is copied without its origin: partition={} group={} offset={}: {}",
+                        source.spec().ref(),
+                        group.id(),
+                        letter.offset(),
+                        full.reason());
+                return original;
+            }
+        }
+    }
+
+    private static void copyUserHeaders(RecordReader message, BatchBuilder copy) {
+        byte[] headers = bytes(message, message.headersPosition(), message.headersLength());
+        if (message.headersForm() == RecordLayout.FORM_RAW) {
+            copy.rawHeaders(headers, 0, headers.length);
+            return;
+        }
+        ByteBuffer parts = ByteBuffer.wrap(headers).order(ByteOrder.LITTLE_ENDIAN);
+        while (parts.hasRemaining()) {
+            HeaderKind kind = HeaderKind.ofCode(parts.get()).orElseThrow();
+            int length = parts.getInt();
+            copy.headerPart(kind, headers, parts.position(), length);
+            parts.position(parts.position() + length);
+        }
+    }
+
+    private static byte[] bytes(RecordReader message, long position, int length) {
+        return message.records().asSlice(position, length).toArray(ValueLayout.JAVA_BYTE);
+    }
+
+    @Override
+    public void pause(TopicEntry topic, GroupEntry group, String reason) {
+        catalog.change(state -> {
+            TopicEntry present = CatalogLookup.topic(
+                    state,
+                    new Identifier.Numeric(topic.streamId()),
+                    new Identifier.Numeric(topic.id()),
+                    Missing.SPECIFIC);
+            GroupEntry entry = present.groups().get(group.id());
+            if (entry == null || entry.createdAtMicros() != group.createdAtMicros()) {
+                throw new KeptlogException(ErrorCode.CONSUMER_GROUP_ID_NOT_FOUND, "The group was deleted.");
+            }
+            return new CatalogChange.GroupUpdated(
+                    topic.streamId(), topic.id(), entry.with(entry.options().pausedBecause(reason)));
+        });
+    }
+}

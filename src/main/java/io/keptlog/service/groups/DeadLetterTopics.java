@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.groups;
+
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.StreamEntry;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.domain.catalog.UserEntry;
+import io.keptlog.domain.claims.GroupOptions.DeadLetterTopic;
+import io.keptlog.service.catalog.CatalogService;
+import java.util.ArrayDeque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** Which topic a group may send its dead letters to, and with whose rights. */
+final class DeadLetterTopics {
+    private static final String KEY = GroupOption.DEAD_LETTER_TOPIC.key();
+
+    private DeadLetterTopics() {}
+
+    /**
+     * The topic that a user names for a group of {@code source}.
+     *
+     * @return null for an empty name, and for {@code none} unless a topic has this name
+     */
+    static @Nullable DeadLetterTopic choose(CatalogState state, TopicEntry source, String name, int userId) {
+        if (name.isEmpty()) {
+            return null;
+        }
+        StreamEntry stream = Objects.requireNonNull(state.streams().get(source.streamId()));
+        TopicEntry target = stream.findTopic(Identifier.parse(name, KEY));
+        if (target == null && name.equals("none")) {
+            return null;
+        }
+        UserEntry user = state.users().get(userId);
+        if (user == null || !maySend(user, stream.id(), target == null ? CatalogService.ABSENT : target.id())) {
+            throw new KeptlogException(
+                    ErrorCode.UNAUTHORIZED, "You need the permission send_messages on the dead letter topic.", KEY);
+        }
+        if (target == null) {
+            throw invalid(
+                    "The stream has no topic '" + name + "'. Create the dead letter topic first, in the same stream.");
+        }
+        if (leadsTo(state, target, source)) {
+            throw invalid("The dead letters would go round in a cycle: '" + name
+                    + "' is the group's own topic, or its groups send theirs on to it.");
+        }
+        return new DeadLetterTopic(target.id(), target.createdAtMicros(), user.id(), user.createdAtMicros());
+    }
+
+    private static KeptlogException invalid(String reason) {
+        return new KeptlogException(ErrorCode.INVALID_OPTION_VALUE, reason, KEY);
+    }
+
+    private static boolean maySend(UserEntry user, int streamId, int topicId) {
+        return user.active()
+                && user.effectivePermissions().on(streamId, topicId).sendMessages();
+    }
+
+    private static boolean leadsTo(CatalogState state, TopicEntry from, TopicEntry to) {
+        var reached = new HashSet<>(List.of(from.id()));
+        var open = new ArrayDeque<>(List.of(from));
+        while (!open.isEmpty()) {
+            for (GroupEntry group : open.remove().groups().values()) {
+                TopicEntry next = find(state, from.streamId(), group);
+                if (next != null && reached.add(next.id())) {
+                    open.add(next);
+                }
+            }
+        }
+        return reached.contains(to.id());
+    }
+
+    /** Null if the group has none, or if it was deleted. */
+    static @Nullable TopicEntry find(CatalogState state, int streamId, GroupEntry group) {
+        DeadLetterTopic named = group.options().deadLetterTopic();
+        if (named == null) {
+            return null;
+        }
+        TopicEntry topic = state.findTopic(streamId, named.topicId());
+        return topic != null && topic.createdAtMicros() == named.topicCreatedAtMicros() ? topic : null;
+    }
+
+    /** The group's dead letter topic, if the user who named it may still send to it. */
+    static TopicEntry require(CatalogState state, int streamId, GroupEntry group) {
+        DeadLetterTopic named = group.options().deadLetterTopic();
+        TopicEntry topic = find(state, streamId, group);
+        if (named == null || topic == null) {
+            throw new KeptlogException(
+                    ErrorCode.TOPIC_ID_NOT_FOUND, "The dead letter topic was deleted. Set '" + KEY + "' again.");
+        }
+        UserEntry user = state.users().get(named.userId());
+        if (user == null
+                || user.createdAtMicros() != named.userCreatedAtMicros()
+                || !maySend(user, streamId, topic.id())) {
+            throw new KeptlogException(
+                    ErrorCode.UNAUTHORIZED,
+                    "The user who named the dead letter topic may no longer send to it. Set '" + KEY
+                            + "' again as a user who may.");
+        }
+        return topic;
+    }
+}

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.groups;
+
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Limits;
+import io.keptlog.domain.Quantities;
+import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.service.Micros;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.time.format.DateTimeParseException;
+import java.time.temporal.ChronoUnit;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.TimeUnit;
+
+/** The options of a consumer group, in the order in which clients see them, and their values as text. */
+public enum GroupOption {
+    ORDER,
+    START,
+    LEASE,
+    BACKOFF,
+    BACKOFF_MAX,
+    MAX_DELIVERIES,
+    DEAD_LETTER_TOPIC,
+    ON_DEAD_LETTER,
+    DELAY,
+    PAUSED,
+    PAUSE_AFTER;
+
+    public static final List<String> KEYS =
+            Arrays.stream(values()).map(GroupOption::key).toList();
+
+    public String key() {
+        return word(this);
+    }
+
+    /** @throws KeptlogException UNSUPPORTED_OPTION_KEY */
+    static GroupOption of(String key) {
+        int index = KEYS.indexOf(key);
+        if (index < 0) {
+            String shown = key.substring(
+                    0,
+                    key.offsetByCodePoints(0, Math.min(key.codePointCount(0, key.length()), Limits.NAME_SHOWN_CHARS)));
+            throw new KeptlogException(
+                    ErrorCode.UNSUPPORTED_OPTION_KEY,
+                    "Unsupported option key: " + shown + ". A group has these options: " + String.join(", ", KEYS)
+                            + ".",
+                    shown);
+        }
+        return values()[index];
+    }
+
+    /** As in the options of a topic. */
+    String kind() {
+        return switch (this) {
+            case MAX_DELIVERIES, PAUSE_AFTER -> "uint32";
+            case PAUSED -> "bool";
+            default -> "string";
+        };
+    }
+
+    /** @param deadLetterTopic its name; empty if there is none */
+    String value(GroupOptions options, String deadLetterTopic) {
+        return switch (this) {
+            case ORDER -> word(options.order());
+            case START -> options.startMicros() == GroupOptions.FIRST
+                    ? "first"
+                    : Instant.EPOCH
+                            .plus(options.startMicros(), ChronoUnit.MICROS)
+                            .toString();
+            case LEASE -> duration(options.leaseMillis());
+            case BACKOFF -> duration(options.backoffMillis());
+            case BACKOFF_MAX -> duration(options.backoffMaxMillis());
+            case MAX_DELIVERIES -> Integer.toString(options.maxDeliveries());
+            case DEAD_LETTER_TOPIC -> deadLetterTopic;
+            case ON_DEAD_LETTER -> word(options.onDeadLetter());
+            case DELAY -> duration(options.delayMillis());
+            case PAUSED -> Boolean.toString(options.paused());
+            case PAUSE_AFTER -> Integer.toString(options.pauseAfter());
+        };
+    }
+
+    static String word(Enum<?> value) {
+        return value.name().toLowerCase(Locale.ROOT);
+    }
+
+    /** In the largest unit that leaves no fraction. */
+    private static String duration(long millis) {
+        List<TimeUnit> units = List.of(TimeUnit.DAYS, TimeUnit.HOURS, TimeUnit.MINUTES, TimeUnit.SECONDS);
+        for (TimeUnit unit : units) {
+            if (millis > 0 && millis % unit.toMillis(1) == 0) {
+                return millis / unit.toMillis(1) + word(unit).substring(0, 1);
+            }
+        }
+        return millis == 0 ? "0s" : millis + "ms";
+    }
+
+    /**
+     * A duration with its unit, rounded up to milliseconds. Only 0 needs no unit.
+     *
+     * @throws KeptlogException with the code {@code invalid}
+     */
+    public static long millis(String text, String field, long minMillis, long maxMillis, ErrorCode invalid) {
+        String plain = text.strip();
+        return Quantities.duration(plain.equals("0") ? "0s" : plain)
+                .map(duration -> duration.plusMillis(1).minusNanos(1).toMillis())
+                .filter(millis -> millis >= minMillis && millis <= maxMillis)
+                .orElseThrow(() -> new KeptlogException(
+                        invalid,
+                        "'" + field + "' must be a duration with its unit, such as 30s, from " + duration(minMillis)
+                                + " to " + duration(maxMillis) + ".",
+                        field));
+    }
+
+    /**
+     * Where a group starts, or is reset to: {@code first}, {@code now}, an RFC 3339 time, or a duration ago.
+     *
+     * @return microseconds since the epoch, or {@link GroupOptions#FIRST}
+     * @throws KeptlogException with the code {@code invalid}
+     */
+    static long startMicros(String text, String field, Instant now, ErrorCode invalid) {
+        String plain = text.strip();
+        Instant time;
+        try {
+            time = switch (plain.toLowerCase(Locale.ROOT)) {
+                case "first" -> Instant.EPOCH;
+                case "now" -> now;
+                default -> {
+                    Duration ago = Quantities.duration(plain).orElse(null);
+                    yield ago != null
+                            ? now.minus(ago)
+                            : OffsetDateTime.parse(plain.replace(' ', 'T')).toInstant();
+                }};
+        } catch (DateTimeParseException e) {
+            throw new KeptlogException(
+                    invalid,
+                    "'" + field
+                            + "' must be first, now, a time with its zone such as 2026-12-26T08:00:00Z, or a duration ago such as 15m.",
+                    field);
+        }
+        if (time.isAfter(now)) {
+            throw new KeptlogException(
+                    invalid, "'" + field + "' must not be in the future; the server's time is " + now + ".", field);
+        }
+        return time.isAfter(Instant.EPOCH) ? Micros.of(time) : GroupOptions.FIRST;
+    }
+}

@@ -1,0 +1,228 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.groups;
+
+import io.keptlog.domain.ConsumerKey;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.Permissions;
+import io.keptlog.domain.catalog.StreamEntry;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.domain.catalog.UserEntry;
+import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.service.CatalogLookup;
+import io.keptlog.service.CatalogLookup.Missing;
+import io.keptlog.service.FormatGate;
+import io.keptlog.service.Micros;
+import io.keptlog.service.catalog.CatalogService;
+import io.keptlog.service.catalog.TopicOption.OptionValue;
+import io.keptlog.service.groups.ClaimService.GroupName;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.OffsetStore;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.time.temporal.ChronoUnit;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * Consumer groups: create, read, change, delete. A call that returned is durable; one that threw changed nothing, unless the code is SYNC_FAILED. A
+ * topic never reuses the id of a group, so a new group does not inherit offsets even if the server crashes between the deletion of a group
+ * and that of its offsets.
+ */
+public final class GroupService {
+    private static final String OPTIONS = "Options of groups";
+
+    private final Catalog catalog;
+    private final OffsetStore offsets;
+    private final InstantSource clock;
+    private final int groupsPerTopicMax;
+
+    public GroupService(Catalog catalog, OffsetStore offsets, InstantSource clock, int groupsPerTopicMax) {
+        this.groupsPerTopicMax = groupsPerTopicMax;
+        this.catalog = catalog;
+        this.offsets = offsets;
+        this.clock = clock;
+    }
+
+    /**
+     * A consumer group as clients see it. It has no members: clients join over other transports than HTTP.
+     *
+     * @param stream the name of the topic's stream
+     */
+    public record GroupView(String stream, TopicEntry topic, GroupEntry entry, List<OptionValue> options) {
+        private static GroupView of(CatalogState state, TopicEntry topic, GroupEntry group) {
+            GroupOptions options = group.options();
+            TopicEntry target = DeadLetterTopics.find(state, topic.streamId(), group);
+            String deadLetterTopic =
+                    target != null ? target.name() : options.deadLetterTopic() == null ? "" : "(deleted)";
+            return new GroupView(
+                    Objects.requireNonNull(state.streams().get(topic.streamId()))
+                            .name(),
+                    topic,
+                    group,
+                    Arrays.stream(GroupOption.values())
+                            .map(o -> new OptionValue(
+                                    o.key(),
+                                    o.kind(),
+                                    o.value(options, deadLetterTopic),
+                                    options.explicit().contains(o.key())))
+                            .toList());
+        }
+
+        public int id() {
+            return entry.id();
+        }
+
+        public String name() {
+            return entry.name();
+        }
+    }
+
+    /** Sorted by id. */
+    public List<GroupView> list(Identifier stream, Identifier topic) {
+        CatalogState state = catalog.state();
+        return views(state, CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC))
+                .toList();
+    }
+
+    private static Stream<GroupView> views(CatalogState state, TopicEntry topic) {
+        return topic.groups().values().stream().map(group -> GroupView.of(state, topic, group));
+    }
+
+    /** The first groups of all topics that the user may read, sorted by the ids of stream, topic and group. */
+    public List<GroupView> readableBy(int userId, int max) {
+        CatalogState state = catalog.state();
+        Permissions permissions = permissions(state, userId);
+        return state.streams().values().stream()
+                .flatMap(stream -> stream.topics().values().stream())
+                .filter(topic -> permissions.on(topic.streamId(), topic.id()).readTopic())
+                .flatMap(topic -> views(state, topic))
+                .limit(max)
+                .toList();
+    }
+
+    private static Permissions permissions(CatalogState state, int userId) {
+        UserEntry user = state.users().get(userId);
+        return user == null || !user.active() ? Permissions.NONE : user.effectivePermissions();
+    }
+
+    public GroupView get(Identifier stream, Identifier topic, Identifier group) {
+        CatalogState state = catalog.state();
+        TopicEntry entry = CatalogLookup.topic(state, stream, topic, Missing.PLAIN);
+        return GroupView.of(state, entry, CatalogLookup.group(entry, group, Missing.PLAIN));
+    }
+
+    /** Creates a group with the default options. */
+    public GroupView create(Identifier stream, Identifier topic, String name) {
+        return create(stream, topic, name, (state, entry, group) -> group);
+    }
+
+    /** @param userId with whose rights dead letters will be sent */
+    public GroupView create(Identifier stream, Identifier topic, String name, Map<String, String> options, int userId) {
+        new FormatGate(catalog).require(OPTIONS);
+        return create(stream, topic, name, new GroupOptionsUpdate(options, Set.of(), userId, clock.instant())::applyTo);
+    }
+
+    private interface Change {
+        GroupEntry apply(CatalogState state, TopicEntry topic, GroupEntry group);
+    }
+
+    private GroupView create(Identifier stream, Identifier topic, String name, Change options) {
+        CatalogLookup.requireName(name, ErrorCode.INVALID_CONSUMER_GROUP_NAME);
+        CatalogChange.GroupCreated created = catalog.change(state -> {
+            TopicEntry entry = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
+            if (entry.groups().values().stream().anyMatch(g -> g.name().equals(name))) {
+                throw new KeptlogException(
+                        ErrorCode.CONSUMER_GROUP_NAME_ALREADY_EXISTS,
+                        "A consumer group named '" + name + "' already exists in this topic.",
+                        "name");
+            }
+            if (entry.groups().size() >= groupsPerTopicMax) {
+                throw new KeptlogException(
+                        ErrorCode.BAD_REQUEST,
+                        "A topic can have at most " + groupsPerTopicMax
+                                + " consumer groups; delete one, or raise keptlog.max-groups-per-topic.");
+            }
+            var group = new GroupEntry(entry.nextGroupId(), Micros.now(clock), name);
+            return new CatalogChange.GroupCreated(entry.streamId(), entry.id(), options.apply(state, entry, group));
+        });
+        return get(
+                new Identifier.Numeric(created.streamId()),
+                new Identifier.Numeric(created.topicId()),
+                new Identifier.Numeric(created.group().id()));
+    }
+
+    /** @param reset keys of options that return to their default */
+    public void update(GroupName name, Map<String, String> options, Set<String> reset, int userId) {
+        new FormatGate(catalog).require(OPTIONS);
+        change(name, new GroupOptionsUpdate(options, reset, userId, clock.instant())::applyTo);
+    }
+
+    private void change(GroupName name, Change change) {
+        catalog.change(state -> {
+            TopicEntry topic = CatalogLookup.topic(state, name.stream(), name.topic(), Missing.SPECIFIC);
+            return new CatalogChange.GroupUpdated(
+                    topic.streamId(),
+                    topic.id(),
+                    change.apply(state, topic, CatalogLookup.group(topic, name.group(), Missing.SPECIFIC)));
+        });
+    }
+
+    /** Moves the option {@code start} back to this time, if it is later. */
+    GroupView startNoLaterThan(GroupName name, long micros) {
+        TopicEntry topic = CatalogLookup.topic(catalog.state(), name.stream(), name.topic(), Missing.SPECIFIC);
+        if (CatalogLookup.group(topic, name.group(), Missing.SPECIFIC).options().startMicros() > micros) {
+            String start = Instant.EPOCH.plus(micros, ChronoUnit.MICROS).toString();
+            update(name, Map.of(GroupOption.START.key(), start), Set.of(), CatalogService.ABSENT);
+        }
+        return get(name.stream(), name.topic(), name.group());
+    }
+
+    /**
+     * Checks who resets or deletes a group, or stores or deletes its offset: if it has options, that needs manage_topic. Passes if there is no such group.
+     *
+     * @throws KeptlogException UNAUTHORIZED
+     */
+    public void requireMayMove(GroupName name, int userId) {
+        CatalogState state = catalog.state();
+        StreamEntry stream = state.findStream(name.stream());
+        TopicEntry topic = stream == null ? null : stream.findTopic(name.topic());
+        GroupEntry group = topic == null ? null : CatalogLookup.findGroup(topic, name.group());
+        if (topic != null
+                && group != null
+                && !group.options().explicit().isEmpty()
+                && !permissions(state, userId).on(topic.streamId(), topic.id()).manageTopic()) {
+            throw new KeptlogException(
+                    ErrorCode.UNAUTHORIZED, "You need the permission manage_topic, because this group has options.");
+        }
+    }
+
+    /** Whether a group that has begun to claim relies on each key staying in its partition. */
+    public boolean ordersByKey(Identifier stream, Identifier topic) {
+        return CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC).groups().values().stream()
+                .anyMatch(group -> group.claimed() && group.options().order() == GroupOptions.Order.KEY);
+    }
+
+    /** Deletes the group and its offsets. */
+    public void delete(Identifier stream, Identifier topic, Identifier group) {
+        CatalogChange.GroupDeleted deleted = catalog.change(state -> {
+            TopicEntry entry = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
+            return new CatalogChange.GroupDeleted(
+                    entry.streamId(),
+                    entry.id(),
+                    CatalogLookup.group(entry, group, Missing.SPECIFIC).id());
+        });
+        TopicEntry entry = catalog.state().findTopic(deleted.streamId(), deleted.topicId());
+        if (entry != null) {
+            offsets.forget(entry.specs(), new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, deleted.groupId()));
+        }
+    }
+}

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.groups;
+
+import io.keptlog.domain.ConsumerKey;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Lag;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.claims.Progress;
+import io.keptlog.service.CatalogLookup;
+import io.keptlog.service.CatalogLookup.Missing;
+import io.keptlog.service.OpenLogs;
+import io.keptlog.service.groups.GroupService.GroupView;
+import io.keptlog.service.groups.PartitionLags.Standing;
+import io.keptlog.service.groups.PartitionLags.View;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.PartitionLog;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Tells operators how far groups and consumers are behind, and what holds them up. A partition that does not answer makes a result incomplete. Thread-safe. */
+public final class LagService {
+    private static final Logger LOG = LoggerFactory.getLogger(LagService.class);
+    /** Blocked messages, and keys that block, in the details of a group. */
+    private static final int LISTED_MAX = 100;
+
+    private final Catalog catalog;
+    private final OpenLogs openLogs;
+    private final PartitionLags lags;
+    private final Duration timeout;
+
+    public LagService(Catalog catalog, OpenLogs openLogs, PartitionLags lags, Duration timeout) {
+        this.catalog = catalog;
+        this.openLogs = openLogs;
+        this.lags = lags;
+        this.timeout = timeout;
+    }
+
+    public record GroupLag(GroupView group, Lag lag) {}
+
+    public List<GroupLag> of(List<GroupView> groups) {
+        var deadline = Deadline.in(timeout);
+        var views = new IdentityHashMap<TopicEntry, List<View>>();
+        return groups.stream()
+                .map(group -> new GroupLag(
+                        group,
+                        total(standings(group, views.computeIfAbsent(group.topic(), topic -> views(topic, deadline))))))
+                .toList();
+    }
+
+    private List<View> views(TopicEntry topic, Deadline deadline) {
+        return topic.specs().stream()
+                .map(partition -> lags.view(partition, deadline))
+                .toList();
+    }
+
+    private static Stream<Standing> standings(GroupView group, List<View> views) {
+        return views.stream()
+                .map(view -> view.of(new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, group.id()), group.entry()));
+    }
+
+    public static Lag total(Stream<Standing> standings) {
+        return standings.map(Standing::lag).reduce(Lag.NONE, Lag::plus);
+    }
+
+    /** @param key null if the message has none, or cannot be read */
+    public record Named<T>(int partitionId, T message, byte @Nullable [] key) {}
+
+    /** @param blockingKeys those behind which most messages wait come first */
+    public record GroupDetails(
+            GroupLag total,
+            List<Standing> partitions,
+            List<Named<Progress.DeadLetter>> blockedMessages,
+            List<Named<Progress.Blocking>> blockingKeys) {}
+
+    public GroupDetails details(GroupView group) {
+        var deadline = Deadline.in(timeout);
+        List<Standing> standings =
+                standings(group, views(group.topic(), deadline)).toList();
+        return new GroupDetails(
+                new GroupLag(group, total(standings.stream())),
+                standings,
+                withKeys(
+                        group.topic(),
+                        listed(standings, Progress::blockedMessages),
+                        Progress.DeadLetter::offset,
+                        deadline),
+                withKeys(
+                        group.topic(),
+                        listed(standings, Progress::blockingKeys)
+                                .sorted(Comparator.comparingInt(one -> -one.message.waiting())),
+                        Progress.Blocking::offset,
+                        deadline));
+    }
+
+    private static <T> Stream<Named<T>> listed(List<Standing> standings, Function<Progress, List<T>> list) {
+        return standings.stream().flatMap(one -> Stream.ofNullable(one.claims())
+                .flatMap(claims -> list.apply(claims).stream())
+                .map(message -> new Named<>(one.partitionId(), message, null)));
+    }
+
+    private <T> List<Named<T>> withKeys(
+            TopicEntry topic, Stream<Named<T>> messages, Function<T, Long> offset, Deadline deadline) {
+        return messages.limit(LISTED_MAX)
+                .map(one -> deadline.passed()
+                        ? one
+                        : new Named<>(
+                                one.partitionId,
+                                one.message,
+                                key(CatalogLookup.partition(topic, one.partitionId), offset.apply(one.message))))
+                .toList();
+    }
+
+    private byte @Nullable [] key(PartitionSpec partition, long offset) {
+        var found = new ArrayList<byte @Nullable []>(1);
+        try {
+            PartitionLog log = openLogs.findNow(partition);
+            if (log != null) {
+                new ChosenMessages(log, new long[] {offset}).forEach((index, message) -> found.add(message.key()));
+            }
+        } catch (KeptlogException e) {
+            LOG.debug(
+                    "A message is listed without its key: partition={} offset={}: {}",
+                    partition.ref(),
+                    offset,
+                    e.reason());
+        }
+        return found.isEmpty() ? null : found.getFirst();
+    }
+
+    public record ConsumerLag(ConsumerKey consumer, Lag lag) {}
+
+    /** The lag of these consumers and groups in all partitions, including those in which they have no offset. */
+    public List<ConsumerLag> of(Identifier stream, Identifier topic, List<ConsumerKey> consumers) {
+        TopicEntry entry = CatalogLookup.topic(catalog.state(), stream, topic, Missing.PLAIN);
+        var deadline = Deadline.in(timeout);
+        List<View> views = consumers.isEmpty() ? List.of() : views(entry, deadline);
+        return consumers.stream()
+                .map(consumer -> new ConsumerLag(consumer, total(entry, consumer, views, deadline)))
+                .toList();
+    }
+
+    public static Lag total(TopicEntry topic, ConsumerKey consumer, List<View> views, Deadline deadline) {
+        TopicEntry.GroupEntry group = consumer.kind() == ConsumerKey.Kind.CONSUMER_GROUP
+                ? topic.groups().get(consumer.id())
+                : null;
+        return deadline.passed() ? Lag.UNKNOWN : total(views.stream().map(view -> view.of(consumer, group)));
+    }
+}

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.groups;
+
+import io.keptlog.claims.ClaimKeeper;
+import io.keptlog.claims.ClaimRouter;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.service.OpenLogs;
+import io.keptlog.storage.ClaimLog;
+import io.keptlog.storage.PartitionLog;
+import java.util.function.BiFunction;
+
+/** On one node, every partition is here. */
+public final class LocalClaims implements ClaimRouter {
+    private final OpenLogs logs;
+    private final BiFunction<PartitionSpec, Integer, ClaimLog> records;
+    private final ClaimKeeper keeper;
+
+    /** @param records of a partition and a group's id */
+    public LocalClaims(OpenLogs logs, BiFunction<PartitionSpec, Integer, ClaimLog> records, ClaimKeeper keeper) {
+        this.logs = logs;
+        this.records = records;
+        this.keeper = keeper;
+    }
+
+    @Override
+    public <R> R call(PartitionSpec partition, int groupId, ClaimCall<R> call, Deadline deadline) {
+        PartitionLog log = logs.require(partition, deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED);
+        return keeper.call(log, records.apply(partition, groupId), groupId, call, deadline);
+    }
+}

@@ -1,0 +1,214 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.groups;
+
+import com.github.benmanes.caffeine.cache.Cache;
+import com.github.benmanes.caffeine.cache.Caffeine;
+import io.keptlog.claims.ClaimRouter;
+import io.keptlog.claims.GroupStart;
+import io.keptlog.domain.ConsumerKey;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability.Visibility;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Lag;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.Progress;
+import io.keptlog.domain.message.Slice;
+import io.keptlog.service.Micros;
+import io.keptlog.service.OpenLogs;
+import io.keptlog.service.retention.RetentionService;
+import io.keptlog.storage.OffsetStore;
+import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.PartitionLog.LogStatus;
+import java.time.InstantSource;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** Measures how far consumers and groups are behind in one partition. What cannot be measured is reported as that, and never thrown. Thread-safe. */
+public final class PartitionLags {
+    private static final int TIMES_REMEMBERED_MAX = 20_000;
+
+    private final OpenLogs openLogs;
+    private final OffsetStore offsets;
+    private final ClaimRouter router;
+    private final RetentionService retention;
+    private final InstantSource clock;
+    /** So that a consumer that stands still costs no read of an old segment. */
+    private final Cache<Message, Long> appendMicros = Caffeine.newBuilder()
+            .maximumSize(TIMES_REMEMBERED_MAX)
+            .executor(Runnable::run)
+            .build();
+
+    private record Message(long incarnation, long epoch, long offset) {}
+
+    public PartitionLags(
+            OpenLogs openLogs,
+            OffsetStore offsets,
+            ClaimRouter router,
+            RetentionService retention,
+            InstantSource clock) {
+        this.openLogs = openLogs;
+        this.offsets = offsets;
+        this.router = router;
+        this.retention = retention;
+        this.clock = clock;
+    }
+
+    /**
+     * Where a consumer or a group stands in one partition.
+     *
+     * @param claims null unless it is a group that claims
+     * @param hindrance why the group does not get on here, or why nothing is known
+     */
+    public record Standing(
+            int partitionId,
+            @Nullable Long storedOffset,
+            Lag lag,
+            @Nullable Progress claims,
+            @Nullable String hindrance) {}
+
+    /** One look at a partition. For one thread. */
+    public sealed interface View {
+        /** Those that have an offset here. */
+        Set<ConsumerKey> consumers();
+
+        /** @param group null for a plain consumer */
+        Standing of(ConsumerKey consumer, @Nullable GroupEntry group);
+
+        /** Cheap: the messages behind the stored offset. */
+        long roughLag(ConsumerKey consumer);
+    }
+
+    public View view(PartitionSpec partition, Deadline deadline) {
+        try {
+            requireTime(deadline);
+            PartitionLog log = openLogs.require(partition, deadline, ErrorCode.PARTITION_READ_TIMEOUT);
+            Map<ConsumerKey, Long> stored = new HashMap<>();
+            offsets.list(partition).forEach(one -> stored.put(one.consumer(), one.offset()));
+            return new Seen(log, log.status(), stored, deadline);
+        } catch (KeptlogException e) {
+            return new Unknown(partition.ref().partitionId(), e.reason());
+        }
+    }
+
+    private static void requireTime(Deadline deadline) {
+        if (deadline.passed()) {
+            throw new KeptlogException(
+                    ErrorCode.PARTITION_READ_TIMEOUT, "There was no time left to ask this partition.");
+        }
+    }
+
+    private record Unknown(int partitionId, String reason) implements View {
+        @Override
+        public Set<ConsumerKey> consumers() {
+            return Set.of();
+        }
+
+        @Override
+        public Standing of(ConsumerKey consumer, @Nullable GroupEntry group) {
+            return new Standing(partitionId, null, Lag.UNKNOWN, null, reason);
+        }
+
+        @Override
+        public long roughLag(ConsumerKey consumer) {
+            return 0;
+        }
+    }
+
+    private final class Seen implements View {
+        private final PartitionLog log;
+        private final LogStatus status;
+        private final Map<ConsumerKey, Long> stored;
+        private final Deadline deadline;
+
+        Seen(PartitionLog log, LogStatus status, Map<ConsumerKey, Long> stored, Deadline deadline) {
+            this.log = log;
+            this.status = status;
+            this.stored = stored;
+            this.deadline = deadline;
+        }
+
+        @Override
+        public Set<ConsumerKey> consumers() {
+            return stored.keySet();
+        }
+
+        @Override
+        public long roughLag(ConsumerKey consumer) {
+            return Math.max(0, status.visibleEnd() - afterStored(consumer));
+        }
+
+        private long afterStored(ConsumerKey consumer) {
+            return Math.max(status.firstOffset(), stored.getOrDefault(consumer, -1L) + 1);
+        }
+
+        @Override
+        public Standing of(ConsumerKey consumer, @Nullable GroupEntry group) {
+            Long storedOffset = stored.get(consumer);
+            long next = afterStored(consumer);
+            long ageMillis = 0;
+            Progress claims = null;
+            String failure = null;
+            try {
+                if (group != null && group.claimed()) {
+                    requireTime(deadline);
+                    claims = router.call(log.spec(), group.id(), new ClaimCall.Inspect(), deadline);
+                    next = Math.max(status.firstOffset(), claims.nextOffset());
+                } else if (group != null
+                        && storedOffset == null
+                        && group.options().startMicros() != GroupOptions.FIRST) {
+                    requireTime(deadline);
+                    next = GroupStart.offset(group.options().startMicros(), log);
+                }
+                ageMillis = ageMillis(next);
+            } catch (KeptlogException e) {
+                failure = e.reason();
+            }
+            boolean holds =
+                    (storedOffset != null || (group != null && group.claimed())) && next < retention.dueEnd(log.spec());
+            var lag = new Lag(
+                    claims == null ? Math.max(0, status.visibleEnd() - next) : claims.lag(),
+                    storedOffset == null ? 1 : 0,
+                    ageMillis,
+                    claims == null ? 0 : claims.openClaims(),
+                    claims == null ? 0 : claims.claimed(),
+                    claims == null ? 0 : claims.retrying(),
+                    claims == null ? 0 : claims.deadLetters(),
+                    claims == null ? 0 : claims.lost(),
+                    claims == null ? 0 : claims.blocked(),
+                    holds,
+                    failure == null);
+            return new Standing(
+                    log.spec().ref().partitionId(),
+                    storedOffset,
+                    lag,
+                    claims,
+                    failure != null || claims == null ? failure : claims.hindrance());
+        }
+
+        private long ageMillis(long offset) {
+            if (offset >= status.visibleEnd()) {
+                return 0;
+            }
+            var message = new Message(log.spec().incarnation(), status.epoch(), offset);
+            Long micros = appendMicros.getIfPresent(message);
+            if (micros == null) {
+                requireTime(deadline);
+                try (Slice slice = log.read(offset, 1, 1, Visibility.TOPIC)) {
+                    if (slice.count() == 0) {
+                        return 0;
+                    }
+                    micros = slice.runs().getFirst().appendTimeMicros();
+                }
+                appendMicros.put(message, micros);
+            }
+            return TimeUnit.MICROSECONDS.toMillis(Math.max(0, Micros.now(clock) - micros));
+        }
+    }
+}

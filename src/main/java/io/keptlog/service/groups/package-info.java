@@ -1,0 +1,6 @@
+// SPDX-License-Identifier: Apache-2.0
+/** Consumer groups: claims, dead letters and lag. */
+@NullMarked
+package io.keptlog.service.groups;
+
+import org.jspecify.annotations.NullMarked;

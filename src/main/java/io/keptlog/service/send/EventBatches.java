@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.send;
+
+import io.keptlog.domain.ConsumerKey;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.IdempotencyWindow;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.claims.DeadLetterHeaders;
+import io.keptlog.domain.message.BatchBuilder;
+import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.domain.message.IdempotencyKey;
+import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.RecordLayout;
+import io.keptlog.service.Micros;
+import io.keptlog.service.send.EventSendService.SendRequest;
+import io.keptlog.service.send.ProduceService.Content;
+import io.keptlog.service.send.ProduceService.Partitioning;
+import io.keptlog.service.send.ProduceService.Receipt;
+import java.time.InstantSource;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.IntFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Collects the events of one request and appends them in batches, one for each partition. All partitions share one array, so that the memory does
+ * not grow with their number. Not thread-safe.
+ */
+public final class EventBatches implements EventSink, AutoCloseable {
+    private static final int NO_KEY = -1;
+
+    private final TopicEntry topic;
+    private final SendRequest request;
+    private final PartitionAppends appends;
+    private final IntFunction<BatchBuilder> builders;
+    private final InstantSource clock;
+    /** For each collected event its partition in the high half and its position in the low half, so that sorting keeps the order. */
+    private long[] places = new long[1];
+
+    private @Nullable BatchBuilder collected;
+    private @Nullable BatchBuilder ofOnePartition;
+    private int bodyBytes;
+    private EventAttributes attributes = EventAttributes.NONE;
+    private int attributesBytes;
+    private int partition = NO_KEY;
+    private boolean spansPartitions;
+    private boolean replaysDeadLetters;
+    private long originMicros;
+    private @Nullable IdempotencyKey idempotencyKey;
+
+    EventBatches(
+            TopicEntry topic,
+            SendRequest request,
+            PartitionAppends appends,
+            IntFunction<BatchBuilder> builders,
+            InstantSource clock) {
+        this.topic = topic;
+        this.request = request;
+        this.appends = appends;
+        this.builders = builders;
+        this.clock = clock;
+    }
+
+    @Override
+    public void body(byte[] bytes, int length) {
+        bodyBytes = length;
+        byte[] key = request.idempotencyKey();
+        if (key != null) {
+            idempotencyKey = IdempotencyKey.of(key, bytes, length, IdempotencyWindow.seconds(topic.options()));
+        }
+    }
+
+    @Override
+    public void add(EventAttributes next, byte[] payload, int from, int length, long idHigh, long idLow) {
+        boolean changed = !next.equals(attributes);
+        int bytes = RecordLayout.HEADER_BYTES + length + (changed ? next.storedLength() : attributesBytes);
+        if (collected == null) {
+            collected = builders.apply(Math.max(bodyBytes, bytes));
+        }
+        BatchBuilder builder = collected;
+        if (builder.count() == request.size().events()
+                || (builder.count() > 0
+                        && (long) builder.bodyLength() + bytes > request.size().bytes())) {
+            requireSeveralBatchesAllowed();
+            flush(builder);
+        }
+        int index = builder.count();
+        if (changed) {
+            requireOneKey(next, index);
+            builder.attributes(next);
+            attributes = next;
+            replaysDeadLetters |= DeadLetterHeaders.comeFrom(next, topic.name());
+            attributesBytes = next.storedLength();
+            partition = partitionOf(next.key());
+        }
+        if (index == 0) {
+            originMicros = Micros.now(clock);
+        } else if (index == places.length) {
+            places = Arrays.copyOf(places, 2 * index);
+        }
+        places[index] = (long) partition << Integer.SIZE | builder.bodyLength();
+        spansPartitions |= partition != partitionAt(0);
+        builder.begin();
+        builder.payload(payload, from, length);
+        builder.end(idHigh, idLow, originMicros);
+    }
+
+    private boolean eachKeyChooses() {
+        return request.partitioning() instanceof Partitioning.Balanced;
+    }
+
+    private int partitionOf(byte @Nullable [] key) {
+        return key == null || !eachKeyChooses() || topic.partitions().isEmpty()
+                ? NO_KEY
+                : Integer.remainderUnsigned(
+                        ConsumerKey.hash(key), topic.partitions().size());
+    }
+
+    private int partitionAt(int index) {
+        return (int) (places[index] >> Integer.SIZE);
+    }
+
+    private void requireSeveralBatchesAllowed() {
+        if (idempotencyKey != null) {
+            throw new KeptlogException(
+                    ErrorCode.PAYLOAD_TOO_LARGE,
+                    "A request with an idempotency key is one batch of at most "
+                            + request.size().events() + " events and "
+                            + request.size().bytes() + " stored bytes. Send fewer events at once.");
+        }
+    }
+
+    private void requireOneKey(EventAttributes next, int index) {
+        if (idempotencyKey != null && index > 0 && eachKeyChooses() && !Arrays.equals(next.key(), attributes.key())) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "A request with an idempotency key goes to one partition, but these events have different keys. Name a"
+                            + " partition, or send one request for each key.",
+                    "events[" + index + "].key");
+        }
+    }
+
+    private void flush(BatchBuilder builder) {
+        MessageBatch all = builder.build();
+        if (idempotencyKey != null) {
+            byte[] routingKey = Objects.requireNonNullElse(attributes.key(), request.idempotencyKey());
+            Partitioning wanted = eachKeyChooses() ? new Partitioning.MessagesKey(routingKey) : request.partitioning();
+            appends.appendOnce(topic, wanted, all.once(idempotencyKey), Micros.now(clock));
+        } else if (spansPartitions) {
+            appendByPartition(all);
+        } else if (partitionAt(0) == NO_KEY) {
+            appends.append(all);
+        } else {
+            appends.append(partitionAt(0), all);
+        }
+        spansPartitions = false;
+        builder.reset();
+    }
+
+    private void appendByPartition(MessageBatch all) {
+        for (int i = 0; i < all.count(); i++) {
+            if (partitionAt(i) == NO_KEY) {
+                places[i] = (long) appends.partitionWithoutKey() << Integer.SIZE | (int) places[i];
+            }
+        }
+        Arrays.sort(places, 0, all.count());
+        if (ofOnePartition == null) {
+            ofOnePartition = builders.apply(0);
+        }
+        for (int i = 0; i < all.count(); i++) {
+            ofOnePartition.copy(all, (int) places[i]);
+            if (i + 1 == all.count() || partitionAt(i + 1) != partitionAt(i)) {
+                appends.append(partitionAt(i), ofOnePartition.build());
+                ofOnePartition.reset();
+            }
+        }
+    }
+
+    /** Whether some of the events are dead letters from this topic. */
+    public boolean replaysDeadLetters() {
+        return replaysDeadLetters;
+    }
+
+    /** Appends the events that are left. */
+    public void finish() {
+        if (collected != null && collected.count() > 0) {
+            flush(collected);
+        }
+    }
+
+    /** Waits until what was appended is as durable as requested. Call it once, also after a failure. */
+    public Stored await() {
+        return appends.await();
+    }
+
+    /**
+     * What a request has stored.
+     *
+     * @param receipts one for each partition that was confirmed, by its number; none for a request that does not wait
+     * @param events how many were appended
+     * @param content how repeated messages of an idempotent producer compare with the stored ones
+     * @param failure why a partition that was written has no receipt
+     */
+    public record Stored(List<Receipt> receipts, long events, Content content, @Nullable KeptlogException failure) {}
+
+    @Override
+    public void close() {
+        if (collected != null) {
+            collected.close();
+        }
+        if (ofOnePartition != null) {
+            ofOnePartition.close();
+        }
+    }
+}

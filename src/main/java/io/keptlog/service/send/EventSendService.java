@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.send;
+
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.message.BatchBuilder;
+import io.keptlog.domain.message.BufferPool;
+import io.keptlog.service.CatalogLookup;
+import io.keptlog.service.CatalogLookup.Missing;
+import io.keptlog.service.FormatGate;
+import io.keptlog.service.send.ProduceService.Partitioning;
+import io.keptlog.storage.Catalog;
+import java.time.InstantSource;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+
+/** Stores events, each in the partition of its own key. Thread-safe. */
+public final class EventSendService {
+    private final Catalog catalog;
+    private final ProduceService produce;
+    private final FormatGate format;
+    private final BufferPool pool;
+    private final InstantSource clock;
+
+    public EventSendService(
+            Catalog catalog, ProduceService produce, FormatGate format, BufferPool pool, InstantSource clock) {
+        this.catalog = catalog;
+        this.produce = produce;
+        this.format = format;
+        this.pool = pool;
+        this.clock = clock;
+    }
+
+    /**
+     * What a request says about all its events.
+     *
+     * @param partitioning BALANCED lets each event's key choose; the events without one share a partition
+     * @param size where one batch ends and the next begins
+     * @param idempotencyKey if there is one, all events must fit into one batch for one partition
+     */
+    public record SendRequest(
+            Identifier stream,
+            Identifier topic,
+            Partitioning partitioning,
+            WriteOptions options,
+            BatchSize size,
+            byte @Nullable [] idempotencyKey) {}
+
+    /** @param bytes as stored; a larger event gets a batch of its own */
+    public record BatchSize(int events, long bytes) {}
+
+    public int partitionsCount(Identifier stream, Identifier topic) {
+        return CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC)
+                .partitions()
+                .size();
+    }
+
+    /**
+     * @param beforeAppend throws when the caller may no longer send
+     * @param memory is told before the request takes this many bytes more than its body; throws when there are none
+     * @throws KeptlogException UPGRADE_IN_PROGRESS, and what is wrong with the topic, the partition or the durability
+     */
+    public EventBatches begin(SendRequest request, Runnable beforeAppend, LongConsumer memory) {
+        format.require("Events");
+        TopicEntry topic = CatalogLookup.topic(catalog.state(), request.stream(), request.topic(), Missing.SPECIFIC);
+        return new EventBatches(
+                topic,
+                request,
+                new PartitionAppends(
+                        produce,
+                        request.stream(),
+                        request.topic(),
+                        request.partitioning(),
+                        request.options(),
+                        beforeAppend),
+                expectedBytes -> new BatchBuilder(pool, expectedBytes, memory),
+                clock);
+    }
+}

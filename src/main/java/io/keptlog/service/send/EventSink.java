@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.send;
+
+import io.keptlog.domain.message.EventAttributes;
+
+/** Takes the events of one request, in their order. The arrays may be reused when a call returns. */
+public interface EventSink {
+    /** The whole decoded body, before its first event. Not called for lines that are split while they arrive. */
+    default void body(byte[] bytes, int length) {}
+
+    void add(EventAttributes attributes, byte[] payload, int from, int length, long idHigh, long idLow);
+}

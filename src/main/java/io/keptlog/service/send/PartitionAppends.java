@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.send;
+
+import io.keptlog.domain.ConsumerKey;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Limits;
+import io.keptlog.domain.catalog.IdempotencyWindow;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
+import io.keptlog.domain.message.IdempotencyKey;
+import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.service.send.EventBatches.Stored;
+import io.keptlog.service.send.ProduceService.Content;
+import io.keptlog.service.send.ProduceService.Partitioning;
+import io.keptlog.service.send.ProduceService.Pending;
+import io.keptlog.service.send.ProduceService.Receipt;
+import io.keptlog.service.send.ProduceService.Route;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** The appends of one request to the partitions of a topic. Their durability is awaited once, after the last of them. Not thread-safe. */
+public final class PartitionAppends {
+    private final ProduceService produce;
+    private final Identifier stream;
+    private final Identifier topic;
+    private final Partitioning own;
+    private final WriteOptions options;
+    private final Runnable beforeAppend;
+    private final SortedMap<Integer, Written> written = new TreeMap<>();
+    private @Nullable Route withoutKey;
+    private long events;
+
+    /** All batches of the request in one partition. */
+    private record Written(long baseOffset, boolean allDuplicates, Pending last) {
+        Written and(Written next) {
+            return new Written(baseOffset, allDuplicates && next.allDuplicates, next.last.after(last));
+        }
+    }
+
+    /** @param own chooses the partition of the batches that name none */
+    public PartitionAppends(
+            ProduceService produce,
+            Identifier stream,
+            Identifier topic,
+            Partitioning own,
+            WriteOptions options,
+            Runnable beforeAppend) {
+        this.produce = produce;
+        this.stream = stream;
+        this.topic = topic;
+        this.own = own;
+        this.options = options;
+        this.beforeAppend = beforeAppend;
+    }
+
+    /** Appends to the request's own partition, which the first call chooses. */
+    public void append(MessageBatch batch) {
+        withoutKey = add(send(withoutKey, own, batch), batch).route();
+    }
+
+    public void append(int partition, MessageBatch batch) {
+        Written before = written.get(partition);
+        add(send(before == null ? null : before.last.route(), new Partitioning.PartitionId(partition), batch), batch);
+    }
+
+    /** The request's own partition. */
+    public int partitionWithoutKey() {
+        if (withoutKey == null) {
+            withoutKey = produce.route(stream, topic, own, options.wanted());
+        }
+        return withoutKey.partition().ref().partitionId();
+    }
+
+    /** Appends a batch with an idempotency key, unless it is stored where it would have gone before partitions were added. */
+    void appendOnce(TopicEntry topic, Partitioning partitioning, MessageBatch batch, long nowMicros) {
+
+        if (!(partitioning instanceof Partitioning.MessagesKey routing)
+                || topic.partitions().isEmpty()) {
+            add(send(null, partitioning, batch), batch);
+            return;
+        }
+        int hash = ConsumerKey.hash(routing.key());
+        int present = Integer.remainderUnsigned(hash, topic.partitions().size());
+        for (int earlier : earlierPartitions(topic, hash, present, nowMicros)) {
+            try {
+                add(send(null, new Partitioning.PartitionId(earlier), batch.at(IdempotencyKey.ONLY_LOOK)), batch);
+                return;
+            } catch (KeptlogException e) {
+                if (e.code() != ErrorCode.OFFSET_MISMATCH) {
+                    throw e;
+                }
+            }
+        }
+        append(present, batch);
+    }
+
+    /** Where a hash led while the topic had fewer partitions, within its window. Partitions that were added together have the same time. */
+    private static Set<Integer> earlierPartitions(TopicEntry topic, int hash, int present, long nowMicros) {
+        long since = nowMicros
+                - TimeUnit.SECONDS.toMicros(
+                        (long) IdempotencyWindow.seconds(topic.options()) + Limits.CLOCKS_APART_MAX_SECONDS);
+        List<PartitionEntry> all = topic.partitions();
+        if (all.getLast().createdAtMicros() == all.getFirst().createdAtMicros()) {
+            return Set.of();
+        }
+        Set<Integer> earlier = new LinkedHashSet<>();
+        for (int count = all.size() - 1; count > 0 && all.get(count).createdAtMicros() >= since; count--) {
+            if (all.get(count).createdAtMicros() != all.get(count - 1).createdAtMicros()) {
+                earlier.add(Integer.remainderUnsigned(hash, count));
+            }
+        }
+        earlier.remove(present);
+        return earlier;
+    }
+
+    /** @param route of an earlier batch; null lets the partitioning choose */
+    private Pending send(@Nullable Route route, Partitioning partitioning, MessageBatch batch) {
+        beforeAppend.run();
+        MessageBatch stamped = options.applyTo(batch, events);
+        return route != null
+                ? produce.append(route, stamped)
+                : produce.append(stream, topic, partitioning, stamped, options.wanted());
+    }
+
+    private Pending add(Pending pending, MessageBatch batch) {
+        events += batch.count();
+        written.merge(
+                pending.route().partition().ref().partitionId(),
+                new Written(pending.baseOffset(), pending.duplicate(), pending),
+                Written::and);
+        if (!options.waits()) {
+            produce.begin(pending);
+        }
+        return pending;
+    }
+
+    public Stored await() {
+        Content content = Content.SAME;
+        for (Written one : written.values()) {
+            content = content.and(one.last.content());
+            if (options.waits() && written.size() > 1) {
+                // So that the fsyncs of all partitions run at the same time.
+                produce.requestSync(one.last);
+            }
+        }
+        var receipts = new ArrayList<Receipt>(written.size());
+        KeptlogException failure = null;
+        if (options.waits()) {
+            Deadline deadline = produce.writeDeadline();
+            for (Written one : written.values()) {
+                try {
+                    receipts.add(produce.await(one.last, deadline).from(one.baseOffset, one.allDuplicates));
+                } catch (KeptlogException e) {
+                    failure = failure == null ? e : failure;
+                }
+            }
+        }
+        return new Stored(receipts, events, content, failure);
+    }
+}

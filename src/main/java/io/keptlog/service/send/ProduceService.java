@@ -1,0 +1,405 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.send;
+
+import com.github.benmanes.caffeine.cache.Cache;
+import com.github.benmanes.caffeine.cache.Caffeine;
+import io.keptlog.domain.ConsumerKey;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability;
+import io.keptlog.domain.Durability.Evidence;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionContext;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.ServiceObserver;
+import io.keptlog.domain.StoredCompression;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
+import io.keptlog.service.CatalogLookup;
+import io.keptlog.service.CatalogLookup.Missing;
+import io.keptlog.service.OpenLogs;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.PartitionLog.Appended;
+import io.keptlog.storage.PartitionLog.LogStatus;
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Produce: choose the partition, append, wait until the messages are as durable as requested. The receipt says what they have survived. An
+ * error before the append means that nothing was stored; after SYNC_FAILED and PRODUCE_TIMEOUT the messages may be stored. Thread-safe.
+ */
+public final class ProduceService {
+    /** Far more topics than a server has; each turn takes about 150 bytes. */
+    private static final int BALANCED_TOPICS_MAX = 100_000;
+
+    private final Catalog catalog;
+    private final DurabilityStrategies strategies;
+    private final OpenLogs openLogs;
+    private final ServiceObserver observer;
+    private final Duration writeTimeout;
+    /** The next partition of each topic, by stream and topic id. The turns start again with each process. */
+    private final Cache<Long, AtomicInteger> nextPartitions =
+            Caffeine.newBuilder().maximumSize(BALANCED_TOPICS_MAX).build();
+
+    public ProduceService(
+            Catalog catalog,
+            OpenLogs openLogs,
+            DurabilityStrategies strategies,
+            ServiceObserver observer,
+            Duration writeTimeout) {
+        this.strategies = strategies;
+        this.catalog = catalog;
+        this.openLogs = openLogs;
+        this.observer = observer;
+        this.writeTimeout = writeTimeout;
+    }
+
+    /**
+     * Appends a batch and waits until it is as durable as requested. If the server chooses the partition, it skips those that accept no
+     * writes.
+     *
+     * @param wanted the requested durability, or null for the topic's
+     */
+    public Receipt produce(
+            Identifier stream,
+            Identifier topic,
+            Partitioning partitioning,
+            MessageBatch batch,
+            @Nullable Durability wanted) {
+        Deadline deadline = Deadline.in(writeTimeout);
+        return await(appendAnywhere(stream, topic, partitioning, batch, wanted, deadline), deadline);
+    }
+
+    /** Appends a batch without waiting for it ({@code ack=none}); on a persisted topic this also requests an fsync. */
+    public Content dispatch(Identifier stream, Identifier topic, Partitioning partitioning, MessageBatch batch) {
+        Pending pending = appendAnywhere(stream, topic, partitioning, batch, null, Deadline.in(writeTimeout));
+        begin(pending);
+        return pending.content();
+    }
+
+    /** Chooses a partition as {@link #produce} does, and appends the batch to it. */
+    Pending append(
+            Identifier stream,
+            Identifier topic,
+            Partitioning partitioning,
+            MessageBatch batch,
+            @Nullable Durability wanted) {
+        return appendAnywhere(stream, topic, partitioning, batch, wanted, writeDeadline());
+    }
+
+    Deadline writeDeadline() {
+        return Deadline.in(writeTimeout);
+    }
+
+    private Pending appendAnywhere(
+            Identifier stream,
+            Identifier topic,
+            Partitioning partitioning,
+            MessageBatch batch,
+            @Nullable Durability wanted,
+            Deadline deadline) {
+        int fencedLeft = partitioning instanceof Partitioning.Balanced
+                ? CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC)
+                                .partitions()
+                                .size()
+                        - 1
+                : 0;
+        boolean again = true;
+        while (true) {
+            try {
+                return append(route(stream, topic, partitioning, wanted), batch, deadline);
+            } catch (KeptlogException e) {
+                if (e.code() == ErrorCode.PARTITION_NOT_FOUND && again) {
+                    // The log may have been purged since it was looked up: try its successor.
+                    again = false;
+                } else if (e.code() == ErrorCode.PARTITION_FENCED && fencedLeft > 0) {
+                    fencedLeft--;
+                } else {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    /**
+     * Where the messages of one request go, and how durable they must be before it is answered.
+     *
+     * @param policy the topic's durability
+     * @param level what this request waits for: the policy or more
+     * @param byKey whether a key chose the partition, so that the producer cannot know which of its sequence numbers are used there
+     */
+    public record Route(
+            PartitionSpec partition,
+            Durability policy,
+            Durability level,
+            boolean byKey,
+            StoredCompression compression) {}
+
+    /** How messages with used sequence numbers compare with those that are stored, from best to worst. */
+    public enum Content {
+        /** Also when no sequence number was used before. */
+        SAME,
+        /** The stored messages are deleted or cannot be read. */
+        NOT_COMPARED,
+        DIFFERS;
+
+        Content and(Content other) {
+            return compareTo(other) < 0 ? other : this;
+        }
+    }
+
+    /**
+     * Chooses the partition of a request.
+     *
+     * @param wanted the requested durability, or null for the topic's; less than the topic's is refused
+     */
+    public Route route(Identifier stream, Identifier topic, Partitioning partitioning, @Nullable Durability wanted) {
+        TopicEntry entry = CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC);
+        Durability policy = entry.options().durability();
+        if (wanted != null && wanted.compareTo(policy) < 0) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "'Keptlog-Durability' must not be weaker than the topic's durability, which is " + policy.wireName()
+                            + ".",
+                    "Keptlog-Durability");
+        }
+        PartitionSpec partition = CatalogLookup.partition(entry, choose(entry, partitioning));
+        if (partitioning instanceof Partitioning.PartitionId chosen) {
+            partition = CatalogLookup.meant(catalog, partition, chosen.context());
+        }
+        return new Route(
+                partition,
+                policy,
+                wanted == null ? policy : policy.atLeast(wanted),
+                partitioning instanceof Partitioning.MessagesKey,
+                entry.options().storedCompression());
+    }
+
+    /**
+     * What a request would get, without taking a turn among the partitions.
+     *
+     * @param partitionId null if it is the next in turn of several
+     */
+    public record Destination(@Nullable Long partitionId, Durability policy) {}
+
+    public Destination destination(Identifier stream, Identifier topic, Partitioning partitioning) {
+        TopicEntry entry = CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC);
+        boolean open = partitioning instanceof Partitioning.Balanced
+                && entry.partitions().size() > 1;
+        return new Destination(
+                open ? null : Long.valueOf(choose(entry, partitioning)),
+                entry.options().durability());
+    }
+
+    /**
+     * The partition that the client names, the one of the message key, or the topic's next one in turn.
+     *
+     * @return the partition's number; if the client chose it, the partition may not exist
+     */
+    private long choose(TopicEntry topic, Partitioning partitioning) {
+        if (partitioning instanceof Partitioning.PartitionId chosen) {
+            return chosen.id();
+        }
+        int partitions = topic.partitions().size();
+        if (partitions == 0) {
+            throw new KeptlogException(ErrorCode.PARTITION_NOT_FOUND, "The topic has no partitions.", "partition_id");
+        }
+        long topicKey = ((long) topic.streamId() << 32) | topic.id();
+        int number = partitioning instanceof Partitioning.MessagesKey key
+                ? ConsumerKey.hash(key.key())
+                : nextPartitions.get(topicKey, ignored -> new AtomicInteger()).getAndIncrement();
+        return Integer.toUnsignedLong(number) % partitions;
+    }
+
+    /**
+     * Messages that are appended but not yet acknowledged.
+     *
+     * @param messages how many of them were not stored before
+     * @param bytes their stored size
+     */
+    public record Pending(Route route, Appended appended, long messages, long bytes, long startNanos, Content content) {
+        /** Also counts the earlier batches of the same request, which are acknowledged together with this one. */
+        public Pending after(Pending earlier) {
+            return new Pending(
+                    route,
+                    appended,
+                    earlier.messages + messages,
+                    earlier.bytes + bytes,
+                    startNanos,
+                    content.and(earlier.content));
+        }
+
+        public long baseOffset() {
+            return appended.baseOffset();
+        }
+
+        /** Whether the whole batch was already stored; the offsets are those of the stored messages. */
+        public boolean duplicate() {
+            return appended.duplicate();
+        }
+    }
+
+    /**
+     * Appends a batch to the route's partition.
+     *
+     * @throws KeptlogException PARTITION_NOT_FOUND (this incarnation was deleted or purged), PARTITION_FENCED, NO_SPACE,
+     *     TRANSIENT_NOT_ACCEPTED, SEQUENCE_GAP, SEQUENCE_REUSED, PRODUCER_FENCED, OFFSET_MISMATCH, SHUTTING_DOWN: nothing was stored
+     */
+    public Pending append(Route route, MessageBatch batch) {
+        return append(route, batch, Deadline.in(writeTimeout));
+    }
+
+    private Pending append(Route route, MessageBatch messages, Deadline deadline) {
+        MessageBatch batch = messages.storedWith(route.compression());
+        long start = System.nanoTime();
+        PartitionLog log = openLogs.require(route.partition(), deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED);
+        IdempotentAppend.Result result = batch.producer() == null
+                ? new IdempotentAppend.Result(log.append(batch, deadline), Content.SAME)
+                : new IdempotentAppend(log, route, strategies.of(route.policy()), deadline).append(batch);
+        Appended appended = result.appended();
+        // An idempotent producer's batch may have been partly stored before: then these are the offsets of the rest.
+        int added = appended.duplicate() ? 0 : (int) (appended.endOffset() - appended.baseOffset());
+        long addedBytes =
+                added == batch.count() ? batch.bodyLength() : batch.bodyLength() * (long) added / batch.count();
+        return new Pending(route, appended, added, addedBytes, start, result.content());
+    }
+
+    /** Requests what {@link #await} would wait for, without waiting. */
+    public void begin(Pending pending) {
+        requestSync(pending);
+        observer.dispatched(pending.messages(), pending.bytes());
+    }
+
+    void requestSync(Pending pending) {
+        strategies.of(pending.route().level()).begin(pending.appended().syncTarget());
+    }
+
+    /**
+     * Waits until the pending messages, and all before them, are as durable as the route demands.
+     *
+     * @throws KeptlogException SYNC_FAILED, PRODUCE_TIMEOUT: the messages may be stored
+     */
+    public Receipt await(Pending pending) {
+        return await(pending, Deadline.in(writeTimeout));
+    }
+
+    Receipt await(Pending pending, Deadline deadline) {
+        Route route = pending.route();
+        Evidence evidence = strategies
+                .of(route.level())
+                .await(pending.appended().syncTarget(), pending.appended().endOffset(), deadline);
+        observer.produced(
+                evidence.durability(), pending.messages(), pending.bytes(), System.nanoTime() - pending.startNanos());
+        return new Receipt(
+                route.partition().ref(),
+                route.partition().incarnation(),
+                route.policy(),
+                pending.baseOffset(),
+                pending.appended().endOffset(),
+                evidence,
+                pending.appended().epoch(),
+                pending.appended().syncTarget().persistedEnd(),
+                pending.duplicate(),
+                pending.content());
+    }
+
+    /**
+     * The acknowledgement of a produce request: where its messages are and what they have survived.
+     *
+     * @param policy the topic's durability
+     * @param endOffset exclusive
+     * @param epoch number of the server start that wrote the messages
+     * @param persistedEndOffset everything in the partition before this offset was on stable storage when the receipt was made
+     * @param duplicate whether the messages had already been stored; the offsets are those of the stored messages
+     */
+    public record Receipt(
+            PartitionRef partition,
+            long incarnation,
+            Durability policy,
+            long baseOffset,
+            long endOffset,
+            Evidence evidence,
+            long epoch,
+            long persistedEndOffset,
+            boolean duplicate,
+            Content content) {
+        /**
+         * The receipt for a request of several batches, made from that of the last one.
+         *
+         * @param firstOffset of the first batch
+         * @param allDuplicates whether every batch had already been stored
+         */
+        public Receipt from(long firstOffset, boolean allDuplicates) {
+            return new Receipt(
+                    partition,
+                    incarnation,
+                    policy,
+                    firstOffset,
+                    endOffset,
+                    evidence,
+                    epoch,
+                    persistedEndOffset,
+                    allDuplicates,
+                    content);
+        }
+    }
+
+    /**
+     * The state of a partition after {@link #flush}.
+     *
+     * @param endOffset end of the partition when the flush was requested
+     * @param persistedEndOffset at least endOffset
+     */
+    public record Flushed(PartitionSpec partition, long endOffset, long persistedEndOffset, long epoch) {}
+
+    /**
+     * Returns when everything that was appended to the partition before the call is on stable storage, whatever the topic's durability is.
+     *
+     * @throws KeptlogException STREAM_ID_NOT_FOUND, TOPIC_ID_NOT_FOUND, PARTITION_NOT_FOUND, TRANSIENT_NOT_ACCEPTED; SYNC_FAILED and
+     *     PRODUCE_TIMEOUT: some of it may not be persisted
+     */
+    public Flushed flush(Identifier stream, Identifier topic, long partitionId) {
+        Deadline deadline = Deadline.in(writeTimeout);
+        PartitionSpec partition = requirePartition(stream, topic, partitionId);
+        PartitionLog log = openLogs.require(partition, deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED);
+        LogStatus status = log.status();
+        log.syncTarget().awaitPersisted(status.endOffset(), deadline);
+        return new Flushed(partition, status.endOffset(), log.syncTarget().persistedEnd(), status.epoch());
+    }
+
+    public PartitionSpec requirePartition(Identifier stream, Identifier topic, long partitionId) {
+        return CatalogLookup.partition(catalog.state(), stream, topic, partitionId, Missing.SPECIFIC);
+    }
+
+    /** How the partition of a produce request is chosen. All messages of the request go to the same partition. */
+    public sealed interface Partitioning {
+        /** The server chooses the partitions in turn. */
+        record Balanced() implements Partitioning {}
+
+        /**
+         * The client chooses the partition.
+         *
+         * @param id unsigned 32-bit number
+         * @param context the incarnation that the messages are for; null = the present one
+         */
+        record PartitionId(long id, @Nullable PartitionContext context) implements Partitioning {
+            public PartitionId(long id) {
+                this(id, null);
+            }
+        }
+
+        /**
+         * Messages with the same key go to the same partition as long as the number of partitions does not change.
+         *
+         * @param key 1 to 255 bytes; not copied
+         */
+        record MessagesKey(byte[] key) implements Partitioning {}
+
+        Partitioning BALANCED = new Balanced();
+    }
+}

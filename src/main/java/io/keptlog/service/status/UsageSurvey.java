@@ -1,0 +1,223 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.status;
+
+import io.keptlog.domain.ConsumerKey;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.Usage;
+import io.keptlog.domain.catalog.StreamEntry;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
+import io.keptlog.service.Micros;
+import io.keptlog.service.groups.LagService;
+import io.keptlog.service.groups.PartitionLags;
+import io.keptlog.service.groups.PartitionLags.View;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.OffsetStore;
+import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.PartitionLog.LogStatus;
+import io.keptlog.storage.PartitionLogs;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Counts topics and their consumers for the metrics. Each server counts the partitions that it writes, so the sum over a cluster has each once. For one thread. */
+public final class UsageSurvey {
+    /** The largest ones. */
+    static final int TOPICS_MAX = 1_000;
+    /** Groups that claim come first, then those that are furthest behind; but no topic gets a second place before every other has one. */
+    static final int CONSUMERS_MAX = 1_000;
+
+    private static final Logger LOG = LoggerFactory.getLogger(UsageSurvey.class);
+    private static final int ROUND_MAX_MILLIS = 30_000;
+    /** In each round, so many partitions of other brokers are asked for their consumers, in turn. */
+    private static final int ASKED_ELSEWHERE_MAX = 200;
+
+    private static final int ASKING_MAX_MILLIS = 1_000;
+    /** A partition gets its time of creation before it is stored and opened, so a round that begins a little later may not see it. */
+    private static final long CREATION_MAX_MICROS = 10_000_000;
+
+    private final Catalog catalog;
+    private final PartitionLogs logs;
+    private final OffsetStore offsets;
+    private final PartitionLags lags;
+    private final InstantSource clock;
+    /** By incarnation: a consumer lags here also if all its offsets are with other brokers. */
+    private final Map<Long, List<ConsumerKey>> consumersElsewhere = new HashMap<>();
+
+    private int turn;
+    /** By incarnation, as of the previous round. */
+    private Map<Long, Long> endOffsets = Map.of();
+
+    /** The messages of a partition that was created since then have not been counted. */
+    private long newSinceMicros;
+
+    public UsageSurvey(
+            Catalog catalog, PartitionLogs logs, OffsetStore offsets, PartitionLags lags, InstantSource clock) {
+        this.catalog = catalog;
+        this.logs = logs;
+        this.offsets = offsets;
+        this.lags = lags;
+        this.clock = clock;
+        this.newSinceMicros = Micros.now(clock);
+    }
+
+    /** A topic and its partitions on this server. */
+    private record Share(String stream, TopicEntry topic, List<PartitionEntry> own) {}
+
+    /** @param place among the consumers of its topic */
+    private record Candidate(Share share, List<View> views, ConsumerKey consumer, long weight, int place) {}
+
+    public Usage count() {
+        long beganMicros = Micros.now(clock);
+        Map<Long, LogStatus> own = new HashMap<>();
+        for (PartitionLog log : logs.all()) {
+            try {
+                own.put(log.spec().incarnation(), log.status());
+            } catch (KeptlogException e) {
+                LOG.debug(
+                        "A partition is not counted: partition={}: {}",
+                        log.spec().ref(),
+                        e.reason());
+            }
+        }
+        List<Share> shares = new ArrayList<>();
+        List<PartitionSpec> elsewhere = new ArrayList<>();
+        for (StreamEntry stream : catalog.state().streams().values()) {
+            for (TopicEntry topic : stream.topics().values()) {
+                List<PartitionEntry> here = topic.partitions().stream()
+                        .filter(p -> own.containsKey(p.incarnation()))
+                        .toList();
+                if (!here.isEmpty()) {
+                    shares.add(new Share(stream.name(), topic, here));
+                    topic.partitions().stream()
+                            .filter(p -> !own.containsKey(p.incarnation()))
+                            .map(topic::spec)
+                            .forEach(elsewhere::add);
+                }
+            }
+        }
+        askInTurn(elsewhere);
+        Map<Long, Long> ends = new HashMap<>();
+        List<Usage.Topic> topics = shares.stream()
+                .map(share -> size(share, own, ends))
+                .sorted(Comparator.comparingLong(Usage.Topic::sizeBytes).reversed())
+                .limit(TOPICS_MAX)
+                .toList();
+        var usage = new Usage(topics, consumers(shares));
+        endOffsets = ends;
+        newSinceMicros = Math.max(newSinceMicros, beganMicros - CREATION_MAX_MICROS);
+        return usage;
+    }
+
+    private Usage.Topic size(Share share, Map<Long, LogStatus> own, Map<Long, Long> ends) {
+        long sizeBytes = 0;
+        long messages = 0;
+        long appended = 0;
+        for (PartitionEntry partition : share.own) {
+            LogStatus status = own.get(partition.incarnation());
+            if (status != null) {
+                // An older partition that is new here came with its messages.
+                long before = endOffsets.getOrDefault(
+                        partition.incarnation(),
+                        partition.createdAtMicros() >= newSinceMicros ? 0 : status.endOffset());
+                sizeBytes += status.sizeBytes();
+                messages += status.messages();
+                appended += Math.max(0, status.endOffset() - before);
+                ends.put(partition.incarnation(), status.endOffset());
+            }
+        }
+        return new Usage.Topic(share.stream, share.topic.name(), sizeBytes, messages, appended);
+    }
+
+    private void askInTurn(List<PartitionSpec> partitions) {
+        Set<Long> present = new HashSet<>();
+        partitions.forEach(partition -> present.add(partition.incarnation()));
+        consumersElsewhere.keySet().retainAll(present);
+        var deadline = Deadline.inMillis(ASKING_MAX_MILLIS);
+        for (int asked = 0; asked < Math.min(partitions.size(), ASKED_ELSEWHERE_MAX) && !deadline.passed(); asked++) {
+            turn = (turn + 1) % partitions.size();
+            PartitionSpec partition = partitions.get(turn);
+            try {
+                consumersElsewhere.put(
+                        partition.incarnation(),
+                        offsets.list(partition).stream()
+                                .map(OffsetStore.ConsumerOffset::consumer)
+                                .limit(CONSUMERS_MAX)
+                                .toList());
+            } catch (KeptlogException e) {
+                LOG.debug(
+                        "The consumers of a partition stay as they were last seen: partition={}: {}",
+                        partition.ref(),
+                        e.reason());
+            }
+        }
+    }
+
+    private List<Usage.Consumer> consumers(List<Share> shares) {
+        var deadline = Deadline.inMillis(ROUND_MAX_MILLIS);
+        return shares.stream()
+                .flatMap(share -> candidates(share, deadline).stream())
+                .sorted(Comparator.comparingInt(Candidate::place).thenComparingLong(one -> -one.weight))
+                .limit(CONSUMERS_MAX)
+                .map(one -> {
+                    GroupEntry group = group(one.share.topic, one.consumer);
+                    return new Usage.Consumer(
+                            one.share.stream,
+                            one.share.topic.name(),
+                            group == null ? one.consumer.label() : group.name(),
+                            group != null,
+                            group != null && group.options().paused(),
+                            LagService.total(one.share.topic, one.consumer, one.views, deadline));
+                })
+                .toList();
+    }
+
+    private List<Candidate> candidates(Share share, Deadline deadline) {
+        TopicEntry topic = share.topic;
+        List<View> views = share.own.stream()
+                .map(partition -> lags.view(topic.spec(partition), deadline))
+                .toList();
+        Set<ConsumerKey> all = new LinkedHashSet<>();
+        views.forEach(view -> all.addAll(view.consumers()));
+        topic.partitions()
+                .forEach(partition -> all.addAll(consumersElsewhere.getOrDefault(partition.incarnation(), List.of())));
+        all.removeIf(consumer -> consumer.kind() == ConsumerKey.Kind.CONSUMER_GROUP);
+        topic.groups().keySet().forEach(id -> all.add(new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, id)));
+
+        List<Candidate> ranked = all.stream()
+                .takeWhile(consumer -> !deadline.passed())
+                .map(consumer -> {
+                    GroupEntry group = group(topic, consumer);
+                    long weight = group != null && group.claimed()
+                            ? Long.MAX_VALUE
+                            : views.stream()
+                                    .mapToLong(view -> view.roughLag(consumer))
+                                    .sum();
+                    return new Candidate(share, views, consumer, weight, 0);
+                })
+                .sorted(Comparator.comparingLong(one -> -one.weight))
+                .limit(CONSUMERS_MAX)
+                .toList();
+        List<Candidate> placed = new ArrayList<>();
+        ranked.forEach(one -> placed.add(new Candidate(share, views, one.consumer, one.weight, placed.size())));
+        return placed;
+    }
+
+    private static @Nullable GroupEntry group(TopicEntry topic, ConsumerKey consumer) {
+        return consumer.kind() == ConsumerKey.Kind.CONSUMER_GROUP
+                ? topic.groups().get(consumer.id())
+                : null;
+    }
+}

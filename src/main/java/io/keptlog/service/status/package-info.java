@@ -1,0 +1,6 @@
+// SPDX-License-Identifier: Apache-2.0
+/** What the server says about itself: health, durability, losses and usage. */
+@NullMarked
+package io.keptlog.service.status;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,371 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.users;
+
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Limits;
+import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.Permissions;
+import io.keptlog.domain.catalog.UserEntry;
+import io.keptlog.service.Micros;
+import io.keptlog.storage.Catalog;
+import java.nio.charset.StandardCharsets;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Users with their passwords, permissions and ended sessions. A call that returned is durable; one that threw changed nothing, unless the code
+ * is SYNC_FAILED. The caller checks permissions. Thread-safe.
+ */
+public final class UserService {
+    private static final int USERNAME_MIN_BYTES = 3;
+    private static final int PASSWORD_MIN_BYTES = 3;
+    /** Streams in the permissions of one user, and topics in each stream. */
+    public static final int PERMISSIONS_PER_LEVEL_DEFAULT = 1_000;
+
+    private final Catalog catalog;
+    private final PasswordHashing hashing;
+    private final InstantSource clock;
+    private final int permissionsPerLevelMax;
+    /** Set by {@link #provided} before the copy is used. */
+    private Consumer<CatalogState> check = state -> {};
+
+    public UserService(Catalog catalog, PasswordHashing hashing, InstantSource clock) {
+        this(catalog, hashing, clock, PERMISSIONS_PER_LEVEL_DEFAULT);
+    }
+
+    public UserService(Catalog catalog, PasswordHashing hashing, InstantSource clock, int permissionsPerLevelMax) {
+        this.permissionsPerLevelMax = permissionsPerLevelMax;
+        this.catalog = catalog;
+        this.hashing = hashing;
+        this.clock = clock;
+    }
+
+    /**
+     * The same service with a condition: a change is only made if the check passes on the very state that the change is applied to, so a
+     * concurrent change cannot bypass it. The check also runs now, before a password is looked at.
+     *
+     * @param check throws KeptlogException to refuse the change
+     */
+    public UserService provided(Consumer<CatalogState> check) {
+        check.accept(catalog.state());
+        var checked = new UserService(catalog, hashing, clock, permissionsPerLevelMax);
+        checked.check = check;
+        return checked;
+    }
+
+    /**
+     * Reads what other brokers have changed.
+     *
+     * @throws KeptlogException QUORUM_UNAVAILABLE
+     */
+    public void catchUp() {
+        var unused = catalog.latest();
+    }
+
+    /** Whether the catalog is damaged, and may have users, permissions or tokens that were deleted. */
+    public boolean mayBeOutdated() {
+        return catalog.damage() != null;
+    }
+
+    private <C extends CatalogChange> C change(Function<CatalogState, C> decide) {
+        return catalog.change(state -> {
+            check.accept(state);
+            return decide.apply(state);
+        });
+    }
+
+    public @Nullable UserEntry find(int userId) {
+        return catalog.state().users().get(userId);
+    }
+
+    public @Nullable UserEntry find(Identifier identifier) {
+        return catalog.state().findUser(identifier);
+    }
+
+    /** Finds by name only, even if the name consists of digits. */
+    public @Nullable UserEntry findByName(String username) {
+        return catalog.state().findUser(new Identifier.Name(username));
+    }
+
+    public UserEntry require(Identifier identifier) {
+        UserEntry user = find(identifier);
+        if (user == null) {
+            throw notFound();
+        }
+        return user;
+    }
+
+    /** Sorted by id. */
+    public List<UserEntry> list() {
+        return List.copyOf(catalog.state().users().values());
+    }
+
+    public boolean isEmpty() {
+        return catalog.state().users().isEmpty();
+    }
+
+    public UserEntry create(String username, String password, boolean active, @Nullable Permissions permissions) {
+        return create(username, password, active, permissions, state -> requireFree(state, username));
+    }
+
+    private UserEntry create(
+            String username,
+            String password,
+            boolean active,
+            @Nullable Permissions permissions,
+            Consumer<CatalogState> condition) {
+        requireUsername(username);
+        requirePassword(password, "password");
+        Permissions granted = granting(permissions);
+        condition.accept(catalog.state());
+        String hash = hashing.hash(password);
+        long now = Micros.now(clock);
+        // A restored catalog gives IDs out again. The sessions of an ID's former user must not fit its new one.
+        int generation = ThreadLocalRandom.current().nextInt(1 << 30);
+        return change(state -> {
+                    condition.accept(state);
+                    return new CatalogChange.UserCreated(new UserEntry(
+                            state.nextUserId(),
+                            now,
+                            username,
+                            hash,
+                            active,
+                            generation,
+                            null,
+                            granted,
+                            new TreeMap<>()));
+                })
+                .user();
+    }
+
+    /**
+     * Creates the first user of a new store, who has every permission. Does nothing if there are users already, or if another broker creates one
+     * at the same time.
+     *
+     * @return whether the user was created
+     */
+    public boolean createRoot(String username, String password) {
+        if (!isEmpty()) {
+            return false;
+        }
+        try {
+            create(username, password, true, Permissions.ROOT, UserService::requireNoUsers);
+            return true;
+        } catch (KeptlogException e) {
+            if (e.code() == ErrorCode.USER_ALREADY_EXISTS) {
+                return false;
+            }
+            throw e;
+        }
+    }
+
+    /** Changes name and status; null keeps the present value. A change of status ends all sessions of the user. */
+    public void update(int userId, @Nullable String username, @Nullable Boolean active) {
+        if (username != null) {
+            requireUsername(username);
+        }
+        change(state -> {
+            UserEntry user = require(state, userId);
+            String nextName = username == null ? user.username() : username;
+            boolean nextActive = active == null ? user.active() : active;
+            if (!nextName.equals(user.username())) {
+                requireFree(state, nextName);
+            }
+            if (user.isRoot() && !nextActive) {
+                throw new KeptlogException(
+                        ErrorCode.CANNOT_CHANGE_PERMISSIONS, "The root user cannot be deactivated.", "status");
+            }
+            return new CatalogChange.UserUpdated(userId, nextName, nextActive);
+        });
+    }
+
+    public void delete(int userId) {
+        if (userId == UserEntry.ROOT_ID) {
+            throw new KeptlogException(ErrorCode.CANNOT_DELETE_USER, "Root cannot be deleted.");
+        }
+        change(state -> new CatalogChange.UserDeleted(require(state, userId).id()));
+    }
+
+    /**
+     * Changes the password and ends all sessions of the user except one.
+     *
+     * @param keptSession JWT id of the session that makes the change, or null
+     * @return the user after the change
+     */
+    public UserEntry changePassword(
+            int userId, String currentPassword, String newPassword, @Nullable String keptSession) {
+        UserEntry user = require(catalog.state(), userId);
+        if (currentPassword.length() > Limits.PASSWORD_MAX_BYTES
+                || !hashing.matches(currentPassword, user.passwordHash())) {
+            throw wrongPassword();
+        }
+        requirePassword(newPassword, "new_password");
+        return putPassword(userId, user.passwordHash(), newPassword, keptSession);
+    }
+
+    /** Sets a password without the current one, for the command that works on the data directory of a stopped server. */
+    public UserEntry resetPassword(int userId, String newPassword) {
+        requirePassword(newPassword, "new_password");
+        return putPassword(userId, require(catalog.state(), userId).passwordHash(), newPassword, null);
+    }
+
+    private UserEntry putPassword(int userId, String formerHash, String newPassword, @Nullable String keptSession) {
+        String hash = hashing.hash(newPassword);
+        change(state -> {
+            if (!require(state, userId).passwordHash().equals(formerHash)) {
+                throw wrongPassword();
+            }
+            return new CatalogChange.PasswordChanged(userId, hash, keptSession);
+        });
+        return require(catalog.state(), userId);
+    }
+
+    public void changePermissions(int userId, @Nullable Permissions permissions) {
+        if (userId == UserEntry.ROOT_ID) {
+            throw new KeptlogException(
+                    ErrorCode.CANNOT_CHANGE_PERMISSIONS, "The permissions of root cannot be changed.");
+        }
+        Permissions granted = granting(permissions);
+        change(state ->
+                new CatalogChange.PermissionsChanged(require(state, userId).id(), granted));
+    }
+
+    /**
+     * Ends a session. Of several concurrent calls only one succeeds. If the list of ended sessions is full, the user gets a new generation
+     * instead, which needs no space in the list but ends the user's other sessions as well.
+     *
+     * @param check throws if the session does not belong to this user or is no longer valid; sees the state that the change is applied to
+     * @return the generation for a session that replaces this one
+     */
+    public int endSession(int userId, String jwtId, long expirySeconds, Consumer<@Nullable UserEntry> check) {
+        // The decision may be repeated on a later state; the last one counts.
+        var generation = new AtomicInteger();
+        this.<CatalogChange>change(state -> {
+            UserEntry user = state.users().get(userId);
+            check.accept(user);
+            if (user == null || state.revokedSessions().containsKey(jwtId)) {
+                throw new KeptlogException(ErrorCode.UNAUTHENTICATED, "This session has already ended.");
+            }
+            if (state.hasRoomToRevoke(userId)) {
+                generation.set(user.generation());
+                return new CatalogChange.SessionRevoked(jwtId, expirySeconds);
+            }
+            generation.set(user.generation() + 1);
+            return new CatalogChange.PasswordChanged(userId, user.passwordHash(), null);
+        });
+        return generation.get();
+    }
+
+    public boolean isRevoked(String jwtId) {
+        return catalog.state().revokedSessions().containsKey(jwtId);
+    }
+
+    private static void requireNoUsers(CatalogState state) {
+        if (!state.users().isEmpty()) {
+            throw new KeptlogException(ErrorCode.USER_ALREADY_EXISTS, "There are users already.", "username");
+        }
+    }
+
+    private static void requireFree(CatalogState state, String username) {
+        if (state.findUser(new Identifier.Name(username)) != null) {
+            throw new KeptlogException(
+                    ErrorCode.USER_ALREADY_EXISTS, "A user named '" + username + "' already exists.", "username");
+        }
+    }
+
+    static UserEntry require(CatalogState state, int userId) {
+        UserEntry user = state.users().get(userId);
+        if (user == null) {
+            throw notFound();
+        }
+        return user;
+    }
+
+    private static KeptlogException notFound() {
+        return new KeptlogException(ErrorCode.RESOURCE_NOT_FOUND, "This user does not exist.", "user_id");
+    }
+
+    private static KeptlogException wrongPassword() {
+        return new KeptlogException(
+                ErrorCode.INVALID_CREDENTIALS, "The current password is wrong.", "current_password");
+    }
+
+    // Rules for names, passwords and permissions; lengths are in UTF-8 bytes
+
+    public static void requireUsername(String username) {
+        requireName(username, USERNAME_MIN_BYTES, Limits.USERNAME_MAX_BYTES, ErrorCode.INVALID_USERNAME, "username");
+    }
+
+    /** A password may contain any character. */
+    private static void requirePassword(String password, String field) {
+        requireLength(password, PASSWORD_MIN_BYTES, Limits.PASSWORD_MAX_BYTES, ErrorCode.INVALID_PASSWORD, field);
+    }
+
+    /** The permissions as they are stored: without entries that grant nothing. */
+    private @Nullable Permissions granting(@Nullable Permissions wanted) {
+        if (wanted == null) {
+            return null;
+        }
+        Permissions granting = wanted.withoutEmptyGrants();
+        if (granting.streams() != null) {
+            requireFew(granting.streams(), "streams", "permissions.streams");
+            granting.streams().forEach((id, stream) -> {
+                if (stream.topics() != null) {
+                    requireFew(stream.topics(), "topics of stream " + id, "permissions.streams." + id + ".topics");
+                }
+            });
+        }
+        return granting;
+    }
+
+    private void requireFew(Map<Integer, ?> named, String what, String field) {
+        if (named.size() > permissionsPerLevelMax) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "Permissions can name at most " + permissionsPerLevelMax + " " + what + "; these name "
+                            + named.size() + ". Grant a wider permission, or raise keptlog.max-permissions-per-level.",
+                    field);
+        }
+    }
+
+    static void requireName(String name, int minBytes, int maxBytes, ErrorCode code, String field) {
+        requireLength(name, minBytes, maxBytes, code, field);
+        if (name.codePoints().anyMatch(Character::isISOControl)) {
+            throw new KeptlogException(code, "'" + field + "' must not contain control characters.", field);
+        }
+    }
+
+    private static void requireLength(String text, int minBytes, int maxBytes, ErrorCode code, String field) {
+        int length = text.getBytes(StandardCharsets.UTF_8).length;
+        if (length < minBytes || length > maxBytes) {
+            throw new KeptlogException(
+                    code,
+                    "'" + field + "' must have " + minBytes + " to " + maxBytes + " bytes in UTF-8; this one has "
+                            + length + ".",
+                    field);
+        }
+    }
+
+    /** Hashes passwords with a salt and checks them. Slow on purpose; thread-safe. */
+    public interface PasswordHashing {
+        String hash(String password);
+
+        boolean matches(String password, String hash);
+
+        /** A hash that matches no password but takes as long to check as any other, so that timing does not reveal which users exist. */
+        default String decoy() {
+            return hash(UUID.randomUUID().toString());
+        }
+    }
+}

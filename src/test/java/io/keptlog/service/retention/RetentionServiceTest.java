@@ -1,0 +1,327 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.retention;
+
+import static io.keptlog.service.ServiceFixture.id;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
+import io.keptlog.domain.ConsumerKey;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.ServiceObserver;
+import io.keptlog.service.Refusal;
+import io.keptlog.service.ServiceFixture;
+import io.keptlog.service.archive.ArchiveService;
+import io.keptlog.service.catalog.TopicOption.TopicSettings;
+import io.keptlog.storage.Archive;
+import io.keptlog.storage.InMemoryReports;
+import java.lang.reflect.Proxy;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.slf4j.LoggerFactory;
+
+class RetentionServiceTest {
+    private static final String MEBIBYTE = "x".repeat(1 << 20);
+    private final ServiceFixture server = new ServiceFixture();
+
+    /** Three sealed segments of two messages, an hour apart, and an active one. */
+    private void aLogOfThreeHours(Map<String, String> options) {
+        server.aTopic(1, options);
+        for (int i = 0; i < 3; i++) {
+            server.produce("a", "b");
+            server.log(0).roll();
+            server.passes(Duration.ofHours(1));
+        }
+        server.produce("active");
+    }
+
+    private long first() {
+        return server.log(0).status().firstOffset();
+    }
+
+    // Reported elsewhere: KAFKA-6482, openmeter #5005.
+    @Test
+    void segmentsAreDeletedWhenTheirNewestMessageHasExpired() {
+        aLogOfThreeHours(Map.of("message_expiry", "90 min"));
+        server.retention.round();
+        assertThat(first()).isEqualTo(4);
+        assertThat(server.log(0).status().endOffset()).isEqualTo(7);
+    }
+
+    @Test
+    void retentionWaitsForTheArchiveButADeletionOnRequestDoesNot() {
+        aLogOfThreeHours(Map.of("message_expiry", "1 min"));
+        Archive behind = (Archive) Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {Archive.class}, (archive, deletableEnd, arguments) -> 3L);
+        var retention = new RetentionService(
+                server.catalogStore,
+                server.openLogs,
+                server.offsetStore,
+                new InMemoryReports(),
+                new ArchiveService(behind, Duration.ZERO),
+                ServiceObserver.NONE,
+                server.clock,
+                Duration.ofHours(1));
+        retention.round();
+        assertThat(first()).isEqualTo(2);
+        retention.deleteOldest(id(0), id(0), 0, 1);
+        assertThat(first()).isEqualTo(4);
+    }
+
+    @Test
+    void nothingIsDeletedWhileTheCatalogIsDamaged() {
+        aLogOfThreeHours(Map.of("message_expiry", "1 min"));
+        server.catalogStore.damage("both copies are damaged");
+        server.retention.round();
+        assertThat(first()).isZero();
+    }
+
+    @Test
+    void aDamagedPartitionDoesNotStopTheRetentionOfOthers() {
+        aLogOfThreeHours(Map.of("message_expiry", "1 min"));
+        server.log(0).refuseDeletions();
+        server.catalog.createTopic(id(0), "later", 1, ServiceFixture.settings(Map.of("message_expiry", "1 min")));
+        var later = server.logs.find(new PartitionRef(0, 1, 0));
+        later.append(ServiceFixture.batch("old"), Deadline.inMillis(1_000));
+        later.roll();
+        server.passes(Duration.ofHours(1));
+
+        server.retention.round();
+
+        assertThat(later.status().firstOffset()).isEqualTo(1);
+    }
+
+    @Test
+    void theNewestSegmentExpiresTooAndOffsetsGoOn() {
+        aLogOfThreeHours(Map.of("message_expiry", "1 min"));
+        server.passes(Duration.ofSeconds(61));
+        server.retention.round();
+        assertThat(first()).isEqualTo(7);
+        server.produce("next");
+        assertThat(server.log(0).status().endOffset()).isEqualTo(8);
+    }
+
+    /** Sends one message a minute; each must stay for an hour, and go within a quarter of an hour and two rounds after that. */
+    private void trickleForFiveHours() {
+        long base = server.log(0).status().endOffset();
+        for (int minute = 1; minute <= 300; minute++) {
+            server.produce("drop");
+            server.passes(Duration.ofMinutes(1));
+            server.retention.round();
+            assertThat(base + minute - first()).isBetween(Math.min(minute, 60L), 77L);
+        }
+        assertThat(server.log(0).status().segments()).isLessThanOrEqualTo(7);
+    }
+
+    @Test
+    void messagesExpireWhileNewOnesTrickleIn() {
+        server.aTopic(1, Map.of("message_expiry", "1 h"));
+        trickleForFiveHours();
+    }
+
+    @Test
+    void aClockThatWasAheadIsReportedAndExpiryGoesOn() {
+        server.aTopic(1, Map.of("message_expiry", "1 h"));
+        server.passes(Duration.ofDays(365));
+        server.produce("from next year");
+        server.passes(Duration.ofDays(-365));
+        assertThat(warningsOf(server.retention::round))
+                .singleElement()
+                .asString()
+                .contains("partition 0/0/0 (orders/events)", "2027-11-30T10:00:00Z");
+        trickleForFiveHours();
+    }
+
+    @Test
+    void aSegmentThatWasSealedWhileTheClockWasAheadCountsFromWhenItIsSeen() {
+        server.aTopic(1, Map.of("message_expiry", "1 h"));
+        server.passes(Duration.ofDays(365));
+        server.produce("from next year");
+        server.log(0).roll();
+        server.passes(Duration.ofDays(-365));
+        server.retention.round();
+        server.passes(Duration.ofHours(1));
+        server.retention.round();
+        assertThat(first()).isZero();
+        server.passes(Duration.ofSeconds(1));
+        server.retention.round();
+        assertThat(first()).isOne();
+    }
+
+    @Test
+    void aConsumerThatStandsStillKeepsItsMessagesInFewSegments() {
+        server.aTopic(1, Map.of("message_expiry", "1 s"));
+        server.produce("read", "unread");
+        server.offsetStore.store(server.log(0).spec(), ConsumerKey.DEFAULT, 0);
+        for (int i = 0; i < 20; i++) {
+            server.passes(Duration.ofMinutes(1));
+            server.retention.round();
+            server.produce("more");
+        }
+        assertThat(first()).isZero();
+        assertThat(server.log(0).status().segments()).isEqualTo(2);
+    }
+
+    @Test
+    void theOffsetOfADeletedGroupKeepsNothingButThatOfAnUnknownOneDoes() {
+        aLogOfThreeHours(Map.of("message_expiry", "1 min"));
+        server.groups.create(id(0), id(0), "billing");
+        server.groups.delete(id(0), id(0), id(0));
+        server.offsetStore.store(server.log(0).spec(), new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, 0), 0);
+        server.offsetStore.store(server.log(0).spec(), new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, 1), 3);
+        server.retention.round();
+        assertThat(first()).isEqualTo(4);
+    }
+
+    @Test
+    void lagLeavesOutDeletedMessages() {
+        aLogOfThreeHours(Map.of("message_expiry", "90 min"));
+        server.retention.round();
+        server.offsetStore.store(server.log(0).spec(), ConsumerKey.DEFAULT, 0);
+        assertThat(server.offsets.list(id(0), id(0)).positions().getFirst().lag())
+                .isEqualTo(3);
+    }
+
+    @Test
+    void withoutALimitEverythingIsKept() {
+        aLogOfThreeHours(Map.of());
+        server.passes(Duration.ofDays(3650));
+        server.retention.round();
+        assertThat(first()).isZero();
+    }
+
+    @Test
+    void aSegmentThatAStoredOffsetStillNeedsIsKept() {
+        aLogOfThreeHours(Map.of("message_expiry", "1 min"));
+        server.offsetStore.store(server.log(0).spec(), ConsumerKey.DEFAULT, 2);
+        server.retention.round();
+        assertThat(first()).isEqualTo(2);
+        server.offsetStore.store(server.log(0).spec(), ConsumerKey.DEFAULT, 3);
+        server.retention.round();
+        assertThat(first()).isEqualTo(4);
+        server.offsetStore.delete(server.log(0).spec(), ConsumerKey.DEFAULT);
+        server.retention.round();
+        assertThat(first()).isEqualTo(6);
+    }
+
+    @Test
+    void onePartitionMayUseTheWholeSizeLimit() {
+        server.aTopic(8, Map.of("max_topic_size", "4 MiB", "segment_size", "1 MiB"));
+        for (int i = 1; i <= 6; i++) {
+            server.produce(MEBIBYTE);
+            server.log(0).roll();
+            server.retention.round();
+            assertThat(first()).isEqualTo(Math.max(0, i - 4));
+        }
+    }
+
+    private void send(int partition, int bytes) {
+        server.log(partition).append(ServiceFixture.batch("x".repeat(bytes)), Deadline.inMillis(1_000));
+        server.passes(Duration.ofSeconds(1));
+    }
+
+    private long topicBytes() {
+        return IntStream.range(0, 8)
+                .mapToLong(p -> server.log(p).status().sizeBytes())
+                .sum();
+    }
+
+    @Test
+    void activeSegmentsCountTowardsTheSizeLimitAndTheOldestGoFirst() {
+        server.aTopic(8, Map.of("max_topic_size", "2 MiB", "segment_size", "1 MiB"));
+        for (int partition = 7; partition >= 0; partition--) {
+            send(partition, 900_000);
+        }
+        server.retention.round();
+        assertThat(IntStream.range(0, 8).mapToLong(p -> server.log(p).status().messages()))
+                .containsExactly(1L, 1L, 1L, 0L, 0L, 0L, 0L, 0L);
+    }
+
+    @Test
+    void aTopicThatIsWrittenAllTheTimeStaysAtItsLimitAndKeepsItsNewestMessages() {
+        server.aTopic(8, Map.of("max_topic_size", "2 MiB", "segment_size", "1 MiB"));
+        var random = new Random(1);
+        for (int i = 0; i < 500; i++) {
+            int partition = random.nextInt(8);
+            send(partition, 1 + random.nextInt(60_000));
+            long before = topicBytes();
+            server.retention.round();
+            assertThat(topicBytes()).isBetween(Math.min(before, 2L << 20), 3L << 20);
+            assertThat(server.log(partition).status().messages()).isPositive();
+        }
+    }
+
+    @Test
+    void whatAConsumerHoldsBackCostsOtherPartitionsNothing() {
+        server.aTopic(8, Map.of("max_topic_size", "2 MiB", "segment_size", "1 MiB"));
+        for (int i = 0; i < 6; i++) {
+            send(0, 1 << 20);
+            server.log(0).roll();
+        }
+        server.offsetStore.store(server.log(0).spec(), ConsumerKey.DEFAULT, 0);
+        send(1, 100);
+        server.retention.round();
+        assertThat(first()).isOne();
+        assertThat(server.log(1).status().messages()).isOne();
+    }
+
+    @Test
+    void anUpdatedLimitAppliesFromTheNextRound() {
+        aLogOfThreeHours(Map.of());
+        server.catalog.updateTopic(
+                id(0), id(0), "events", new TopicSettings(Map.of(), Map.of("message_expiry", "30 min")));
+        server.retention.round();
+        assertThat(first()).isEqualTo(6);
+    }
+
+    @Test
+    void aRequestDeletesTheOldestSegmentsThatAllConsumersHaveRead() {
+        aLogOfThreeHours(Map.of());
+        server.retention.deleteOldest(id(0), id(0), 0, 1);
+        assertThat(first()).isEqualTo(2);
+        server.offsetStore.store(server.log(0).spec(), ConsumerKey.DEFAULT, 3);
+        server.retention.deleteOldest(id(0), id(0), 0, 4294967295L);
+        assertThat(first()).isEqualTo(4);
+        Refusal.expect(ErrorCode.PARTITION_NOT_FOUND, () -> server.retention.deleteOldest(id(0), id(0), 1, 1));
+    }
+
+    @Test
+    void aConsumerThatHoldsBackRetentionIsReportedOnceAnHour() {
+        aLogOfThreeHours(Map.of("message_expiry", "1 min"));
+        server.offsetStore.store(server.log(0).spec(), new ConsumerKey(ConsumerKey.Kind.CONSUMER, -1), 5);
+        assertThat(warningsOf(server.retention::round)).isEmpty();
+        server.passes(Duration.ofHours(1));
+        assertThat(warningsOf(server.retention::round))
+                .singleElement()
+                .asString()
+                .contains("partition 0/0/0", "consumer 4294967295", "offset 5");
+        server.passes(Duration.ofMinutes(59));
+        assertThat(warningsOf(server.retention::round)).isEmpty();
+        server.passes(Duration.ofMinutes(1));
+        assertThat(warningsOf(server.retention::round)).hasSize(1);
+    }
+
+    private static List<String> warningsOf(Runnable work) {
+        var logger = (Logger) LoggerFactory.getLogger(RetentionService.class);
+        var seen = new ListAppender<ILoggingEvent>();
+        seen.start();
+        logger.addAppender(seen);
+        try {
+            work.run();
+        } finally {
+            logger.detachAppender(seen);
+        }
+        return seen.list.stream()
+                .filter(event -> event.getLevel() == Level.WARN)
+                .map(ILoggingEvent::getFormattedMessage)
+                .toList();
+    }
+}
