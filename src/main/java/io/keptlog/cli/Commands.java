@@ -70,6 +70,9 @@ public final class Commands {
     /** In the order of the help. */
     private static final SequencedMap<String, Class<?>> COMMANDS = new LinkedHashMap<>();
 
+    /** First arguments that need only the small jar of {@link ClientJarCommand}. The launchers start all others from the whole jar. */
+    static final List<String> CLIENT_WORDS;
+
     static {
         COMMANDS.put("produce", ProduceCommand.class);
         COMMANDS.put("tail", TailCommand.class);
@@ -88,6 +91,10 @@ public final class Commands {
         COMMANDS.put("complete", CompleteCommand.class);
         COMMANDS.put("generate-completion", CompletionCommand.Generate.class);
         COMMANDS.put("health", HealthCommand.class);
+        // The commands above only send requests.
+        CLIENT_WORDS = Stream.concat(
+                        Stream.of("--help", "-h", "help", "--version", "-V", "version"), COMMANDS.keySet().stream())
+                .toList();
         COMMANDS.put("verify", VerifyCommand.class);
         COMMANDS.put("dump", DumpCommand.class);
         COMMANDS.put("repair", RepairCommand.class);
