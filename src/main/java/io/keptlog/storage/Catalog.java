@@ -33,8 +33,8 @@ public interface Catalog extends AutoCloseable {
         return change(decide, () -> {});
     }
 
-    /** Whether every server that shares this catalog knows this build's stored formats. Once true, it stays true. */
-    default boolean usesNewestFormat() {
+    /** Whether every server that shares this catalog knows that format. Once true, it stays true. */
+    default boolean uses(Format format) {
         return true;
     }
 

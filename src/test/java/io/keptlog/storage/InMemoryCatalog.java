@@ -16,16 +16,21 @@ public final class InMemoryCatalog implements Catalog {
     private final List<CatalogChange> changes = new ArrayList<>();
     private final List<Fault> faults = new CopyOnWriteArrayList<>();
     private volatile @Nullable String damage;
-    private volatile boolean upgrading;
+    private volatile int catalogVersion = Integer.MAX_VALUE;
 
-    /** Acts like a cluster that still has a broker of an earlier release, or no longer. */
+    /** Acts like a cluster that still has a broker from before events, or no longer. */
     public void upgrading(boolean value) {
-        upgrading = value;
+        catalogVersion = value ? 0 : Integer.MAX_VALUE;
+    }
+
+    /** Acts like a cluster whose oldest broker knows no later format than this. */
+    public void upgradingFrom(Format format) {
+        catalogVersion = format.catalogVersion();
     }
 
     @Override
-    public boolean usesNewestFormat() {
-        return !upgrading;
+    public boolean uses(Format format) {
+        return catalogVersion >= format.catalogVersion();
     }
 
     @Override

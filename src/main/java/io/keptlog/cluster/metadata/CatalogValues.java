@@ -20,8 +20,8 @@ import java.util.zip.GZIPOutputStream;
  * ({@link CatalogJson}).
  */
 public final class CatalogValues {
-    /** The newest format that this build can read and write. With 3, records have attributes, and frames have idempotency keys. */
-    public static final int FORMAT = 3;
+    /** The newest format that this build can read and write. {@link io.keptlog.storage.Format} says what each one adds. */
+    public static final int FORMAT = 4;
     /** The format of a new cluster, until its brokers have agreed on a newer one. */
     static final int FIRST_FORMAT = 2;
     /** An earlier format: the whole catalog in one value. */

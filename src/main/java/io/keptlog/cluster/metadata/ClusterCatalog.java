@@ -14,6 +14,7 @@ import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.CatalogState.Tombstone;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -411,8 +412,8 @@ public final class ClusterCatalog implements Catalog {
     }
 
     @Override
-    public boolean usesNewestFormat() {
-        return format() >= newestFormat;
+    public boolean uses(Format format) {
+        return format() >= format.catalogVersion();
     }
 
     /** The format in use. What a newer format adds must not be stored. */

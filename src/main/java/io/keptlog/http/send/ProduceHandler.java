@@ -58,7 +58,7 @@ class ProduceHandler {
             throws IOException, HttpMediaTypeNotSupportedException {
         MediaType type = contentType(request);
         WriteOptions options = confirmations.optionsOf(request);
-        boolean storesKey = format.isOpen();
+        boolean storesKey = format.storesKeys();
         if (NDJSON.isCompatibleWith(type)) {
             Partitioning partitioning = partitioning(request);
             WriteHeaders.requireFixed(options, partitioning, PARTITION);

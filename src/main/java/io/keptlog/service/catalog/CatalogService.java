@@ -26,6 +26,7 @@ import io.keptlog.service.catalog.TopicOption.OptionSpec;
 import io.keptlog.service.catalog.TopicOption.OptionValue;
 import io.keptlog.service.catalog.TopicOption.TopicSettings;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.Replication;
 import java.time.InstantSource;
@@ -194,7 +195,7 @@ public final class CatalogService {
 
     private void requireReadableByAll(TopicOptions options) {
         if (options.storedCompression() != StoredCompression.NONE) {
-            new FormatGate(catalog).require("Compressed topics");
+            new FormatGate(catalog).require(Format.EVENTS, "Compressed topics");
         }
     }
 

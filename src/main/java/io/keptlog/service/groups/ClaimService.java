@@ -23,6 +23,7 @@ import io.keptlog.service.FormatGate;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import java.time.Duration;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
@@ -206,7 +207,7 @@ public final class ClaimService {
         if (group.entry.claimed()) {
             return group;
         }
-        new FormatGate(catalog).require("Claims");
+        new FormatGate(catalog).require(Format.EVENTS, "Claims");
         catalog.change(state -> {
             Group now = Group.find(state, name);
             return new CatalogChange.GroupUpdated(now.topic.streamId(), now.topic.id(), now.entry.afterFirstClaim());
@@ -254,7 +255,7 @@ public final class ClaimService {
     }
 
     private Receipt call(Group group, PartitionSpec partition, ClaimCall.Settling call) {
-        new FormatGate(catalog).require("Claims");
+        new FormatGate(catalog).require(Format.EVENTS, "Claims");
         return new Receipt(
                 partition.ref().partitionId(),
                 router.call(partition, group.entry.id(), call, Deadline.in(writeTimeout)));

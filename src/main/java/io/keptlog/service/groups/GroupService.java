@@ -21,6 +21,7 @@ import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.catalog.TopicOption.OptionValue;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import io.keptlog.storage.OffsetStore;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -127,7 +128,7 @@ public final class GroupService {
 
     /** @param userId with whose rights dead letters will be sent */
     public GroupView create(Identifier stream, Identifier topic, String name, Map<String, String> options, int userId) {
-        new FormatGate(catalog).require(OPTIONS);
+        new FormatGate(catalog).require(Format.EVENTS, OPTIONS);
         return create(stream, topic, name, new GroupOptionsUpdate(options, Set.of(), userId, clock.instant())::applyTo);
     }
 
@@ -162,7 +163,7 @@ public final class GroupService {
 
     /** @param reset keys of options that return to their default */
     public void update(GroupName name, Map<String, String> options, Set<String> reset, int userId) {
-        new FormatGate(catalog).require(OPTIONS);
+        new FormatGate(catalog).require(Format.EVENTS, OPTIONS);
         change(name, new GroupOptionsUpdate(options, reset, userId, clock.instant())::applyTo);
     }
 

@@ -17,6 +17,7 @@ import io.keptlog.service.OpenLogs;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.read.EventCursor.Position;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import java.time.Duration;
@@ -117,7 +118,7 @@ public final class EventReadService {
      * @throws KeptlogException NOT_FOUND
      */
     public Slice one(Identifier stream, Identifier topic, long partitionId, long offset, Visibility visibility) {
-        format.require("Events");
+        format.require(Format.EVENTS, "Events");
         PartitionSpec partition = CatalogLookup.partition(catalog.state(), stream, topic, partitionId, Missing.PLAIN);
         Slice slice = logs.apply(partition).read(offset < 0 ? Long.MAX_VALUE : offset, 1, 1, visibility);
         if (slice.count() == 1 && slice.startOffset() == offset) {
@@ -137,7 +138,7 @@ public final class EventReadService {
     }
 
     private TopicReader reader(ReadRequest request) {
-        format.require("Events");
+        format.require(Format.EVENTS, "Events");
         TopicEntry topic = CatalogLookup.topic(catalog.state(), request.stream(), request.topic(), Missing.PLAIN);
         Integer named = request.partitionId() == null
                 ? null

@@ -10,6 +10,7 @@ import io.keptlog.service.CatalogLookup.Missing;
 import io.keptlog.service.FormatGate;
 import io.keptlog.service.send.ProduceService.Partitioning;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import java.time.InstantSource;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -61,7 +62,7 @@ public final class EventSendService {
      * @throws KeptlogException UPGRADE_IN_PROGRESS, and what is wrong with the topic, the partition or the durability
      */
     public EventBatches begin(SendRequest request, Runnable beforeAppend, LongConsumer memory) {
-        format.require("Events");
+        format.require(Format.EVENTS, "Events");
         TopicEntry topic = CatalogLookup.topic(catalog.state(), request.stream(), request.topic(), Missing.SPECIFIC);
         return new EventBatches(
                 topic,

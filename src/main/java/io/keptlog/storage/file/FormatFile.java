@@ -19,9 +19,9 @@ import java.util.regex.Pattern;
  * sorted. A part that is named here but missing was lost, which differs from a first start.
  */
 final class FormatFile {
-    /** With 2, records have attributes, and frames have idempotency keys. */
-    static final int VERSION = 2;
-    /** Everything in this version is valid in the newest one, so only the number has to change. */
+    /** With 2, records have attributes, and frames have idempotency keys. With 3, events have a time of delivery, groups have parked jobs, and topics have inboxes. */
+    static final int VERSION = 3;
+    /** Everything in this version and the later ones is valid in the newest one, so only the number has to change. */
     private static final int OLDEST_VERSION = 1;
 
     private static final int MAX_BYTES = 4096;

@@ -17,6 +17,7 @@ import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.storage.CatalogJson;
+import io.keptlog.storage.Format;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
@@ -399,6 +400,20 @@ class ClusterCatalogTest {
                     .contains("format 3")
                     .contains("up to 2"));
         }
+    }
+
+    @Test
+    void whatTheClusterHadStaysAvailableWhileItsBrokersAreUpgraded() {
+        var metadata = new ClusterMetadata(store);
+        catalog(metadata, 3).raiseFormat(3);
+        ClusterCatalog upgraded = catalog(metadata, CatalogValues.FORMAT);
+        upgraded.raiseFormat(3);
+        assertThat(upgraded.uses(Format.EVENTS)).isTrue();
+        assertThat(upgraded.uses(Format.JOBS)).isFalse();
+
+        upgraded.raiseFormat(CatalogValues.FORMAT);
+        assertThat(Format.values()).allMatch(upgraded::uses);
+        assertThatThrownBy(() -> catalog(metadata, 3)).hasMessageContaining("format 4");
     }
 
     @Test

@@ -219,9 +219,8 @@ class ClaimServiceTest {
         var mixed = (Catalog) Proxy.newProxyInstance(
                 Catalog.class.getClassLoader(),
                 new Class<?>[] {Catalog.class},
-                (proxy, method, arguments) -> method.getName().equals("usesNewestFormat")
-                        ? false
-                        : method.invoke(fixture.catalogStore, arguments));
+                (proxy, method, arguments) ->
+                        method.getName().equals("uses") ? false : method.invoke(fixture.catalogStore, arguments));
         claims = new ClaimService(mixed, fixture.openLogs, null, readers, LONG);
         Refusal.expect(ErrorCode.UPGRADE_IN_PROGRESS, () -> claim(Duration.ZERO, null));
         Refusal.expect(ErrorCode.UPGRADE_IN_PROGRESS, () -> claims.unblock(GROUP, 0, new ClaimCall.Unblock(0, true)));

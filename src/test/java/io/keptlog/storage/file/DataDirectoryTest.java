@@ -57,7 +57,7 @@ class DataDirectoryTest {
             assertThat(data.damage()).isEmpty();
             assertThat(data.made("catalog")).isFalse();
         }
-        assertThat(content("format")).isEqualTo("2\n");
+        assertThat(content("format")).isEqualTo("3\n");
         files = files.powerCut(new Random(seed));
         try (DataDirectory data = open()) {
             assertThat(data.epoch()).isEqualTo(2);
@@ -126,21 +126,23 @@ class DataDirectoryTest {
     }
 
     @Test
-    void theFirstFormatIsRaisedDurablyAndKeepsItsParts() throws IOException {
+    void anEarlierFormatIsRaisedDurablyAndKeepsItsParts() throws IOException {
         open().close();
-        put("format", "1\ncatalog\n");
-        try (DataDirectory data = open()) {
-            assertThat(data.made("catalog")).isTrue();
+        for (int earlier : new int[] {1, 2}) {
+            put("format", earlier + "\ncatalog\n");
+            try (DataDirectory data = open()) {
+                assertThat(data.made("catalog")).isTrue();
+            }
+            files = files.powerCut(new Random(seed));
+            assertThat(content("format")).isEqualTo("3\ncatalog\n");
         }
-        files = files.powerCut(new Random(seed));
-        assertThat(content("format")).isEqualTo("2\ncatalog\n");
     }
 
     @Test
     void formatsThatAreNotThisProgramsAreRefused() throws IOException {
         open().close();
-        put("format", "3\n");
-        refusedWith("format 3", "newer");
+        put("format", "4\n");
+        refusedWith("format 4", "newer");
         put("format", "0\n");
         refusedWith("older format 0", "convert");
         for (String garbage : new String[] {"", "1", "x\n", "1\n\u0000\n", "\0\0\0\0", "99999999999999\n", "1\r\n"}) {
@@ -173,7 +175,7 @@ class DataDirectoryTest {
             data.markMade("catalog");
         }
         files = files.powerCut(new Random(seed));
-        assertThat(content("format")).isEqualTo("2\ncatalog\noffsets\n");
+        assertThat(content("format")).isEqualTo("3\ncatalog\noffsets\n");
         try (DataDirectory data = open()) {
             assertThat(data.made("catalog")).isTrue();
             assertThat(data.made("reports")).isFalse();

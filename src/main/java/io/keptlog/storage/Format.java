@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.storage;
+
+/** The steps in which the stored formats have grown. A cluster takes a step when all of its brokers know it, and one node when it starts. */
+public enum Format {
+    /** Data directory 2: records have attributes, frames have idempotency keys and compression, and groups have options and claims. */
+    EVENTS(3),
+    /** Data directory 3: events have a time of delivery, groups have parked jobs, and topics have inboxes. */
+    JOBS(4);
+
+    private final int catalogVersion;
+
+    Format(int catalogVersion) {
+        this.catalogVersion = catalogVersion;
+    }
+
+    /** The first version of a cluster's catalog that has this step. */
+    public int catalogVersion() {
+        return catalogVersion;
+    }
+}
