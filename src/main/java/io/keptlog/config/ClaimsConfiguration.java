@@ -5,6 +5,7 @@ import io.keptlog.claims.ClaimEnvironment;
 import io.keptlog.claims.ClaimKeeper;
 import io.keptlog.claims.GroupActions;
 import io.keptlog.claims.Now;
+import io.keptlog.domain.HeapBudget;
 import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
 import io.keptlog.service.groups.ClaimService;
 import io.keptlog.storage.Catalog;
@@ -23,8 +24,6 @@ import org.springframework.context.annotation.Import;
 @Configuration(proxyBeanMethods = false)
 @Import({ClaimService.class, GroupsConfiguration.class})
 class ClaimsConfiguration {
-    private static final int HEAP_PART = 4;
-
     /** Stops after the web server, and before {@link ServerLifecycle} closes the offsets. */
     @Bean
     SmartLifecycle claimsLifecycle(ClaimKeeper keeper) {
@@ -70,7 +69,7 @@ class ClaimsConfiguration {
                 Now.of(clock),
                 ThreadLocalRandom::current,
                 data.isPresent() ? BootId.read() : null,
-                Runtime.getRuntime().maxMemory() / HEAP_PART,
+                properties.heap().bytes(HeapBudget.Share.CLAIMS),
                 properties.writeTimeout()));
     }
 }

@@ -3,6 +3,8 @@ package io.keptlog.config;
 
 import io.keptlog.archive.store.ArchiveUrl;
 import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.HeapBudget;
+import io.keptlog.domain.HeapBudget.Share;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.http.edge.RequestBudget;
@@ -176,7 +178,7 @@ public record KeptlogProperties(
      * @param writeQuorum default of a stream's write quorum (Qw): the bookies that store each entry
      * @param ackQuorum default of a stream's ack quorum (Qa): the bookies that must have synced an entry before it is acknowledged
      * @param sessionTimeout a broker that is silent for this long loses its partitions
-     * @param pendingBytes entries that bookies have not confirmed yet, over all partitions; writes beyond it get 503. By default an eighth of the heap, at most 64 MB
+     * @param pendingBytes entries that bookies have not confirmed yet, over all partitions; writes beyond it get 503. By default a share of the heap, at most 64 MB
      * @param auditRate bytes per second that this broker reads in the background to count the copies of entries
      * @param minRacksPerWriteQuorum racks that the copies of an entry are spread over, at most Qw
      * @param enforceMinRacks whether to refuse a ledger that cannot be spread over that many racks, instead of placing it as well as possible
@@ -259,25 +261,25 @@ public record KeptlogProperties(
         }
     }
 
-    /** Memory for request bodies that are being processed; by default a quarter of the heap, but at least enough for one body. */
+    /** Memory for request bodies that are being processed; by default a share of the heap, but at least enough for one body. */
     public long bytesInFlight() {
         return maxBytesInFlight != null
                 ? maxBytesInFlight.toBytes()
                 : heapShares().bodyBytes(maxRequestBody.toBytes());
     }
 
-    /** A broker needs the other half of its heap for its partitions, and for entries on their way to and from bookies. */
+    HeapBudget heap() {
+        return HeapBudget.ofProcess(cluster.metadataUri() != null);
+    }
+
     HeapShares heapShares() {
-        return new HeapShares(
-                Runtime.getRuntime().maxMemory() / (cluster.metadataUri() == null ? 1 : 2), OpenFileLimit.ofProcess());
+        return new HeapShares(heap(), OpenFileLimit.ofProcess());
     }
 
     long pendingBytes() {
         return cluster.pendingBytes() != null
                 ? cluster.pendingBytes().toBytes()
-                : Math.min(
-                        Limits.LEDGER_PENDING_DEFAULT_BYTES,
-                        Runtime.getRuntime().maxMemory() / 8);
+                : Math.min(Limits.LEDGER_PENDING_DEFAULT_BYTES, heap().bytes(Share.PENDING_ENTRIES));
     }
 
     private static void requirePositive(String name, int value) {
@@ -330,22 +332,20 @@ public record KeptlogProperties(
     /**
      * The defaults of the settings that limit memory, as shares of the heap, so that a server with a small heap refuses requests before it runs
      * out of memory. With a large heap the values of {@link Limits} apply.
-     *
-     * @param heapBytes the part of the heap that requests share
      */
-    record HeapShares(long heapBytes, OpenFileLimit openFiles) {
+    record HeapShares(HeapBudget heap, OpenFileLimit openFiles) {
         private static final int CONNECTIONS_MIN = 64;
 
-        /** For request bodies being processed: a quarter of the heap, but at least enough for the largest body. */
+        /** For request bodies being processed: their share, but at least enough for the largest body. */
         long bodyBytes(long largestBodyBytes) {
-            return Math.max(RequestBudget.heldBy(largestBodyBytes), heapBytes / 4);
+            return Math.max(RequestBudget.heldBy(largestBodyBytes), heap.bytes(Share.BODIES));
         }
 
-        /** All connections together take at most two fifths of the heap, and their part of the open files. */
+        /** All connections together take at most their share of the heap and of the open files. */
         int connections() {
             return Math.min(
                     openFiles.connections(),
-                    Math.clamp(heapBytes * 2 / 5 / CONNECTION_BYTES, CONNECTIONS_MIN, CONNECTIONS_MAX));
+                    Math.clamp(heap.bytes(Share.CONNECTIONS) / CONNECTION_BYTES, CONNECTIONS_MIN, CONNECTIONS_MAX));
         }
 
         /** At most three quarters of the connections, so that writers can always connect. */
@@ -356,11 +356,6 @@ public record KeptlogProperties(
         /** One user can never take all of them. */
         int liveReadersPerUser() {
             return Math.min(LIVE_READERS_PER_USER_DEFAULT, liveReaders() * 9 / 10);
-        }
-
-        /** For the arrays of one size that are kept for later requests. */
-        int pooledClassBytes() {
-            return (int) Math.min(Limits.POOLED_CLASS_BYTES, heapBytes / 160);
         }
     }
 }

@@ -12,6 +12,7 @@ import io.keptlog.config.ServerLifecycle.LiveReadersLifecycle;
 import io.keptlog.domain.DiskProbeResult;
 import io.keptlog.domain.DiskProbeResult.SyncLatency;
 import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.HeapBudget;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PeriodicTask;
 import io.keptlog.domain.ServiceObserver;
@@ -244,7 +245,7 @@ public class ServerConfiguration {
 
     @Bean
     BufferPool bufferPool(KeptlogProperties properties) {
-        return new BufferPool(properties.heapShares().pooledClassBytes());
+        return new BufferPool(properties.heap().bytes(HeapBudget.Share.POOLED_ARRAYS));
     }
 
     @Bean

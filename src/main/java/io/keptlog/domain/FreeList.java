@@ -18,10 +18,8 @@ public final class FreeList<T> {
         return free.pollLast();
     }
 
-    /** Drops the buffer if enough are kept. */
-    public synchronized void offer(T buffer) {
-        if (free.size() < max) {
-            free.addLast(buffer);
-        }
+    /** Drops the buffer, and returns false, if enough are kept. */
+    public synchronized boolean offer(T buffer) {
+        return free.size() < max && free.add(buffer);
     }
 }

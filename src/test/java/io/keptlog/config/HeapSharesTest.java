@@ -4,11 +4,19 @@ package io.keptlog.config;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.config.KeptlogProperties.HeapShares;
+import io.keptlog.domain.HeapBudget;
+import io.keptlog.domain.HeapBudget.Share;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.http.edge.RequestBudget;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Everything that a client can make the server hold fits its heap together. */
@@ -17,27 +25,57 @@ class HeapSharesTest {
     /** What an idle server keeps alive. */
     private static final long SERVER_BYTES = 40 * MIB;
 
-    private static final int SIZES_OF_ARRAYS = 17;
-
     @ParameterizedTest
-    @ValueSource(longs = {198, 256, 512, 1024, 4096})
-    void bodiesConnectionsAndThePoolFitBesideTheServer(long mebibytes) {
-        var shares = new HeapShares(mebibytes * MIB, new OpenFileLimit(65_536));
-        long bodies = shares.bodyBytes(Limits.REQUEST_BODY_DEFAULT_BYTES);
-        long connections = (long) shares.connections() * KeptlogProperties.CONNECTION_BYTES;
-        long pooled = (long) SIZES_OF_ARRAYS * shares.pooledClassBytes();
-        assertThat(bodies + connections + pooled + SERVER_BYTES).isLessThanOrEqualTo(mebibytes * MIB);
-        assertThat(shares.liveReaders()).isLessThan(shares.connections());
-        assertThat(shares.liveReadersPerUser()).isLessThan(shares.liveReaders());
+    @ValueSource(longs = {128, 198, 256, 512, 1024, 4096, 65_536})
+    void allSharesTogetherLeaveRoomForTheServerAndWasteNoMore(long mebibytes) {
+        for (boolean broker : new boolean[] {false, true}) {
+            var heap = new HeapBudget(mebibytes * MIB, broker);
+            long sum = Stream.of(Share.values()).mapToLong(heap::bytes).sum();
+            assertThat(sum + SERVER_BYTES).isBetween(heap.heapBytes() * 89 / 100, heap.heapBytes() * 98 / 100);
+
+            var shares = new HeapShares(heap, new OpenFileLimit(65_536));
+            assertThat(shares.bodyBytes(Limits.REQUEST_BODY_DEFAULT_BYTES)).isEqualTo(heap.bytes(Share.BODIES));
+            assertThat((long) shares.connections() * KeptlogProperties.CONNECTION_BYTES)
+                    .isLessThanOrEqualTo(heap.bytes(Share.CONNECTIONS));
+            assertThat(shares.liveReaders()).isLessThan(shares.connections());
+            assertThat(shares.liveReadersPerUser()).isLessThan(shares.liveReaders());
+        }
+    }
+
+    /** Their users do not know whether they run in a broker. */
+    @ParameterizedTest
+    @EnumSource(names = {"IDEMPOTENCY_KEYS", "INFLATED_BLOCKS"})
+    void theSharesOfBothStoresAreTheSameOnABroker(Share share) {
+        assertThat(HeapBudget.ofProcess(true).bytes(share))
+                .isEqualTo(HeapBudget.ofNode().bytes(share));
+    }
+
+    /** A restore runs before the server holds anything. */
+    @Test
+    void nothingElseTakesAPartOfTheHeap() throws IOException {
+        var asking = new ArrayList<String>();
+        try (Stream<Path> files = Files.walk(Path.of("src/main/java"))) {
+            for (Path file : files.filter(Files::isRegularFile).toList()) {
+                if (Files.readString(file).contains(".maxMemory()")
+                        && !file.toString().contains("/archive/restore/")) {
+                    asking.add(file.getFileName().toString());
+                }
+            }
+        }
+        assertThat(asking).containsExactly("HeapBudget.java");
+    }
+
+    private static HeapBudget node(long mebibytes) {
+        return new HeapBudget(mebibytes * MIB, false);
     }
 
     @Test
     void aLargeHeapHasTheLimitsAndASmallOneOf512MebibytesHasTwoThousandReaders() {
-        var large = new HeapShares(4096 * MIB, new OpenFileLimit(65_536));
+        var large = new HeapShares(node(4096), new OpenFileLimit(65_536));
         assertThat(large.connections()).isEqualTo(KeptlogProperties.CONNECTIONS_MAX);
         assertThat(large.liveReaders()).isEqualTo(KeptlogProperties.LIVE_READERS_DEFAULT);
         assertThat(large.liveReadersPerUser()).isEqualTo(KeptlogProperties.LIVE_READERS_PER_USER_DEFAULT);
-        assertThat(new HeapShares(495 * MIB, new OpenFileLimit(65_536)).liveReadersPerUser())
+        assertThat(new HeapShares(node(495), new OpenFileLimit(65_536)).liveReadersPerUser())
                 .isGreaterThan(2_100);
     }
 
@@ -51,17 +89,17 @@ class HeapSharesTest {
 
     /** And a few more, because a body is counted a moment longer than until its sender has the answer. */
     @Test
-    void aHeapOf256MebibytesHasRoomForBatchesOf1000MessagesFrom32ConnectionsOfOneUser() {
+    void aHeapOf384MebibytesHasRoomForBatchesOf1000MessagesFrom32ConnectionsOfOneUser() {
         long bodyBytes = 370_000;
         long ofOneUser =
-                new HeapShares(256 * MIB, new OpenFileLimit(65_536)).bodyBytes(Limits.REQUEST_BODY_DEFAULT_BYTES) / 2;
+                new HeapShares(node(384), new OpenFileLimit(65_536)).bodyBytes(Limits.REQUEST_BODY_DEFAULT_BYTES) / 2;
         assertThat(ofOneUser).isGreaterThanOrEqualTo(36 * RequestBudget.heldBy(bodyBytes));
     }
 
     @Test
     void connectionsReadersAndPartitionsFitIntoTheOpenFiles() {
         var openFiles = new OpenFileLimit(1024);
-        var shares = new HeapShares(4096 * MIB, openFiles);
+        var shares = new HeapShares(node(4096), openFiles);
         assertThat(shares.connections()).isEqualTo(448);
         assertThat(shares.liveReaders()).isEqualTo(336);
         assertThat(openFiles.partitions()).isEqualTo(448);

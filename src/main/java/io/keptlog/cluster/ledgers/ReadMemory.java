@@ -2,6 +2,8 @@
 package io.keptlog.cluster.ledgers;
 
 import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.HeapBudget;
+import io.keptlog.domain.HeapBudget.Share;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.SharedBytes;
 import io.keptlog.storage.frame.InflatedBlocks;
@@ -17,8 +19,6 @@ public record ReadMemory(FrameMemory recent, SharedBytes arriving, SharedBytes u
     /** The newest frames that a partition keeps in memory for readers at its end; less if many partitions share the memory. */
     private static final long RECENT_FRAMES_MAX_BYTES = 4L << 20;
 
-    private static final int HEAP_PART = 16;
-
     static ReadMemory of(long bytesForEach) {
         return new ReadMemory(
                 new FrameMemory(bytesForEach),
@@ -27,9 +27,13 @@ public record ReadMemory(FrameMemory recent, SharedBytes arriving, SharedBytes u
                 new InflatedBlocks());
     }
 
-    /** Three sixteenths of the heap, and the cache of inflated blocks. */
     public static ReadMemory ofHeap() {
-        return of(Runtime.getRuntime().maxMemory() / HEAP_PART);
+        HeapBudget heap = HeapBudget.ofProcess(true);
+        return new ReadMemory(
+                new FrameMemory(heap.bytes(Share.RECENT_FRAMES)),
+                new SharedBytes(heap.bytes(Share.ARRIVING_ENTRIES)),
+                new SharedBytes(heap.bytes(Share.UNREAD_MESSAGES)),
+                new InflatedBlocks());
     }
 
     public static KeptlogException noMemory() {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.frame;
 
+import io.keptlog.domain.HeapBudget;
 import java.lang.foreign.MemorySegment;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.zip.DataFormatException;
@@ -13,17 +14,18 @@ import org.jspecify.annotations.Nullable;
 public final class InflatedBlocks {
     private static final int SLOTS_MIN = 16;
     private static final int SLOTS_MAX = 256;
-    private static final int HEAP_PART = 64;
 
     private final AtomicReferenceArray<BlockTable> tables;
     private final AtomicReferenceArray<Inflated> blocks;
 
     private record Inflated(FrameHeader header, int block, MemorySegment records) {}
 
-    /** Keeps a 64th of the heap, and at most 16 MiB. */
+    /** Keeps its share of the heap, and at most 16 MiB. */
     public InflatedBlocks() {
-        int slots =
-                Math.clamp(Runtime.getRuntime().maxMemory() / HEAP_PART / BlockTable.BLOCK_BYTES, SLOTS_MIN, SLOTS_MAX);
+        int slots = Math.clamp(
+                HeapBudget.ofNode().bytes(HeapBudget.Share.INFLATED_BLOCKS) / BlockTable.BLOCK_BYTES,
+                SLOTS_MIN,
+                SLOTS_MAX);
         tables = new AtomicReferenceArray<>(slots);
         blocks = new AtomicReferenceArray<>(slots);
     }

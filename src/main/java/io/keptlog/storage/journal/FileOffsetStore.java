@@ -5,6 +5,7 @@ import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Fault;
+import io.keptlog.domain.HeapBudget;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.RecoveryReport;
@@ -58,7 +59,7 @@ public final class FileOffsetStore implements OffsetStore {
 
     private FileOffsetStore(
             RecoveryReports reports, JournalSettings settings, JournalEnvironment environment, ConsumerLimit limit) {
-        this.table = new OffsetTable(Runtime.getRuntime().maxMemory(), limit);
+        this.table = new OffsetTable(HeapBudget.ofNode().bytes(HeapBudget.Share.OFFSETS), limit);
         this.reports = reports;
         this.journal =
                 new Journal(settings, environment, () -> () -> table.snapshot().iterator());

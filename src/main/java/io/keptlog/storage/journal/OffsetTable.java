@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The stored offsets in memory. Reads take no lock; changes are made under the journal's lock, or before the journal starts. */
 final class OffsetTable {
-    /** Stored offsets of the whole server; fewer if they would take more than an eighth of the heap. */
+    /** Stored offsets of the whole server; fewer if they would take more than their share of the heap. */
     private static final int CONSUMER_OFFSETS_MAX = 2_000_000;
     /** Approximate heap that one stored offset takes. */
     private static final int CONSUMER_OFFSET_BYTES = 100;
@@ -42,11 +42,11 @@ final class OffsetTable {
     private final ConsumerLimit limit;
 
     /**
-     * @param heapBytes maximum size of the heap; offsets may use an eighth of it
+     * @param shareBytes the heap that offsets may use
      */
-    OffsetTable(long heapBytes, ConsumerLimit limit) {
+    OffsetTable(long shareBytes, ConsumerLimit limit) {
         this.limit = limit;
-        maxBytes = Math.min((long) CONSUMER_OFFSETS_MAX * CONSUMER_OFFSET_BYTES, heapBytes / 8);
+        maxBytes = Math.min((long) CONSUMER_OFFSETS_MAX * CONSUMER_OFFSET_BYTES, shareBytes);
     }
 
     private static long bytes(ConsumerOffset stored) {

@@ -2,6 +2,7 @@
 package io.keptlog.storage.log;
 
 import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.HeapBudget;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.SharedBytes;
@@ -36,8 +37,6 @@ record LogContext(
         FrameBuffers buffers,
         int segmentMessagesMax)
         implements AutoCloseable {
-    private static final int INFLATED_HEAP_PART = 16;
-
     static LogContext of(StoreEnvironment environment, LogSettings settings) {
         return new LogContext(
                 environment.files(),
@@ -54,7 +53,7 @@ record LogContext(
                 new Semaphore(Runtime.getRuntime().availableProcessors()),
                 new VerifiedFrames(),
                 new InflatedBlocks(),
-                new SharedBytes(Runtime.getRuntime().maxMemory() / INFLATED_HEAP_PART),
+                new SharedBytes(HeapBudget.ofNode().bytes(HeapBudget.Share.UNREAD_MESSAGES)),
                 new FrameBuffers(),
                 settings.segmentMessagesMax());
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.storage.producer;
 
+import io.keptlog.domain.HeapBudget;
 import java.util.Comparator;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -13,8 +14,8 @@ import java.util.concurrent.atomic.AtomicLong;
  * So a busy topic shortens only its own window. Thread-safe.
  */
 public final class KeyMemory {
-    /** An eighth of the heap, which all stores of a process share as they share the heap. */
-    public static final KeyMemory OF_HEAP = new KeyMemory(Runtime.getRuntime().maxMemory() / 8);
+    /** All stores of a process share it, as they share the heap. */
+    public static final KeyMemory OF_HEAP = new KeyMemory(HeapBudget.ofNode().bytes(HeapBudget.Share.IDEMPOTENCY_KEYS));
 
     private final long maxBytes;
     private final Set<IdempotencyKeys> holders = ConcurrentHashMap.newKeySet();

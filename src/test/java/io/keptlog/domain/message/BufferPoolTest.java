@@ -34,10 +34,14 @@ class BufferPoolTest {
     }
 
     @Test
-    void thePoolKeepsLimitedBytesOfEachSizeButAlwaysOneArray() {
+    void thePoolKeepsLimitedBytesOfEachSizeAndInAll() {
         var small = new BufferPool(100_000);
         assertThat(kept(small, 24_000)).isEqualTo(100_000 / 24_576);
-        assertThat(kept(small, 200_000)).isEqualTo(1);
+        assertThat(kept(small, 200_000)).isZero();
+        byte[] stale = small.take(90_000);
+        small.give(stale);
+        assertThat(kept(small, 16_000)).isEqualTo(100_000 / 16_384);
+        assertThat(small.take(90_000)).isNotSameAs(stale);
         assertThat(kept(pool, 1_000)).isEqualTo(BufferPool.POOLED_BUFFERS_PER_CLASS);
         assertThat(kept(pool, LARGEST)).isEqualTo(Limits.POOLED_CLASS_BYTES / LARGEST);
     }

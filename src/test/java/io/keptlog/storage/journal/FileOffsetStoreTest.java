@@ -519,8 +519,8 @@ class FileOffsetStoreTest extends OffsetStoreContract {
     }
 
     @Test
-    void offsetsTakeAnEighthOfTheHeapAndThoseThatAreThereCanBeChanged() {
-        var table = new OffsetTable(8 * 100 * 3, ConsumerLimit.DEFAULT);
+    void offsetsTakeTheirShareOfTheHeapAndThoseThatAreThereCanBeChanged() {
+        var table = new OffsetTable(100 * 3, ConsumerLimit.DEFAULT);
         for (int partition = 0; partition < 3; partition++) {
             table.requireRoom(incarnation(partition), consumer(1));
             table.apply(OffsetRecord.store(incarnation(partition), consumer(1), 5));

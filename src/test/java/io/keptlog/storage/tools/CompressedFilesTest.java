@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.HeapBudget;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.StoreObserver;
@@ -42,6 +43,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** A log with frames of every compression, through restarts, damage and the tools. */
 class CompressedFilesTest {
+    private static final long UNREAD_BYTES = HeapBudget.ofNode().bytes(HeapBudget.Share.UNREAD_MESSAGES);
     private static final Path DATA = SimulatedFiles.ROOT.resolve("data");
     private static final List<StoredCompression> IN_TURN =
             List.of(StoredCompression.ZSTD, StoredCompression.NONE, StoredCompression.LZ4);
@@ -138,7 +140,7 @@ class CompressedFilesTest {
         log.append(TestBatches.batch(1, large).storedWith(StoredCompression.LZ4), soon());
         var held = new ArrayList<Slice>();
         assertThatThrownBy(() -> {
-                    while (held.size() < Runtime.getRuntime().maxMemory() / 16 / large) {
+                    while (held.size() < UNREAD_BYTES / large + 2) {
                         held.add(log.read(0, 1, 1, Visibility.TOPIC));
                     }
                 })
@@ -154,7 +156,7 @@ class CompressedFilesTest {
     void oneReaderLeavesMemoryForTheOthersOfItsPartition() {
         PartitionLog log = node.create(Durability.REPLICATED, new Random(5), SEGMENT_BYTES);
         int large = 1 << 20;
-        long messages = Runtime.getRuntime().maxMemory() / 16 * 3 / 8 / large + 1;
+        long messages = UNREAD_BYTES * 3 / 8 / large + 1;
         for (long i = 0; i < messages; i++) {
             log.append(TestBatches.batch(1, large).storedWith(StoredCompression.LZ4), soon());
         }

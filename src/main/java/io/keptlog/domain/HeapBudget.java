@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.domain;
+
+/**
+ * Divides the heap between everything that clients can make the server hold, so that all limits can be reached at once without an OutOfMemoryError.
+ * No other part of the server asks how large the heap is. The table in docs/operating.md shows the result.
+ *
+ * @param broker whether the server is a broker of a cluster
+ */
+public record HeapBudget(long heapBytes, boolean broker) {
+    /** What an idle server keeps alive. */
+    private static final long SERVER_BYTES = 32 << 20;
+    /** This part of the heap stays free for the garbage collector and for what has no share. */
+    private static final int FREE_PART = 10;
+    /** Enough for the most connections that a server takes by default, with TLS. */
+    private static final long CONNECTIONS_MAX_BYTES = 448 << 20;
+
+    /** The uses of the heap, each with its percentage of what the server itself leaves. Both columns add up to 100. */
+    public enum Share {
+        /** Open connections, with their requests and their waiting clients. */
+        CONNECTIONS(46, 22),
+        /** Request bodies that are being processed. */
+        BODIES(18, 14),
+        /** Arrays that are kept for later requests. */
+        POOLED_ARRAYS(4, 4),
+        /** The state of all groups that claim. */
+        CLAIMS(16, 12),
+        IDEMPOTENCY_KEYS(7, 7),
+        /** The consumer offsets of a single node. */
+        OFFSETS(4, 0),
+        /** Messages that were inflated, or fetched from another machine, and that their readers have not taken yet. */
+        UNREAD_MESSAGES(4, 6),
+        /** The cache of inflated blocks. */
+        INFLATED_BLOCKS(1, 1),
+        /** The newest frames of a broker's partitions. */
+        RECENT_FRAMES(0, 6),
+        /** Entries that arrive from bookies. */
+        ARRIVING_ENTRIES(0, 6),
+        /** Entries that bookies have not confirmed yet. */
+        PENDING_ENTRIES(0, 12),
+        /** The partitions that a broker owns. Nothing enforces this share. */
+        PARTITIONS(0, 10);
+
+        private final int nodePercent;
+        private final int brokerPercent;
+
+        Share(int nodePercent, int brokerPercent) {
+            this.nodePercent = nodePercent;
+            this.brokerPercent = brokerPercent;
+        }
+    }
+
+    public static HeapBudget ofProcess(boolean broker) {
+        return new HeapBudget(Runtime.getRuntime().maxMemory(), broker);
+    }
+
+    /** Also for the shares that are the same on a broker. */
+    public static HeapBudget ofNode() {
+        return ofProcess(false);
+    }
+
+    /** In a large heap, bodies and claims divide what the connections do not need. */
+    public long bytes(Share share) {
+        long surplus = Math.max(0, byPercent(Share.CONNECTIONS) - CONNECTIONS_MAX_BYTES);
+        return switch (share) {
+            case CONNECTIONS -> byPercent(share) - surplus;
+            case BODIES, CLAIMS -> byPercent(share) + surplus / 2;
+            default -> byPercent(share);
+        };
+    }
+
+    private long byPercent(Share share) {
+        // The commands that read files can have less heap than a server needs.
+        long shared = Math.max(heapBytes / 4, heapBytes - heapBytes / FREE_PART - SERVER_BYTES);
+        return shared / 100 * (broker ? share.brokerPercent : share.nodePercent);
+    }
+}
