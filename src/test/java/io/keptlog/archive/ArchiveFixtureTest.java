@@ -3,6 +3,7 @@ package io.keptlog.archive;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.hash.Hashing;
 import io.keptlog.archive.format.ArchiveMarker;
@@ -25,29 +26,68 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * An archive of format 1, which every later build must restore. It has a full manifest and changes, packs and mixed objects, a deletion, offsets and
- * a record of claims. Never change it; for a new format, add another with {@code -Darchive.write=DIRECTORY}.
+ * An archive of each format, which every later build must restore. Each has a full manifest and changes, packs and mixed objects, a deletion, offsets and
+ * a record of claims. Never change them; for a new format, add another with {@code -Darchive.write=DIRECTORY}.
  */
 class ArchiveFixtureTest {
-    private static final Path FIXTURE = Path.of("src/test/resources/archives/format-1");
-
-    @Test
-    void theArchiveOfFormatOneIsRestoredWhole() throws IOException {
+    @BeforeAll
+    static void writeOnRequest() throws IOException {
         if (System.getProperty("archive.write") != null) {
             write(Path.of(System.getProperty("archive.write")).toAbsolutePath());
         }
-        try (ObjectStore store = new ArchiveUrl.Directory(FIXTURE.resolve("archive")).open()) {
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2})
+    void theArchiveOfEachFormatIsRestoredWhole(int format) throws IOException {
+        Path fixture = Path.of("src/test/resources/archives/format-" + format);
+        try (ObjectStore store = new ArchiveUrl.Directory(fixture.resolve("archive")).open()) {
             assertThat(ArchiveCheck.run(store, Restore.Listener.NONE).findings())
                     .isEmpty();
             var files = new SimulatedFiles(1);
             Machine.restore(store, files, RestoreRequest.everything(Machine.DATA));
             try (var node = new StoreNode(files, Machine.DATA)) {
-                assertThat(describe(node)).isEqualTo(Files.readString(FIXTURE.resolve("expected.txt")));
+                assertThat(describe(node)).isEqualTo(Files.readString(fixture.resolve("expected.txt")));
             }
         }
+    }
+
+    /** An earlier build would restore records that it cannot read. */
+    @Test
+    void theFirstCommitRaisesTheFormatAndARestoreDoesNot() throws IOException {
+        var store = new MemoryStore();
+        String id = ArchiveMarker.randomId();
+        store.objects.put(ArchiveMarker.KEY, ("1\n" + id + "\n").getBytes(UTF_8));
+        try (var machine = new Machine(store)) {
+            machine.create();
+            machine.append(0, 2);
+            store.trouble = (request, done) -> {
+                if (request.equals("PUT " + ArchiveMarker.KEY)) {
+                    throw new IOException("403 AccessDenied");
+                }
+            };
+            assertThatThrownBy(machine::commit).hasMessageContainingAll("format 2", "AccessDenied");
+            assertThat(store.objects).containsOnlyKeys(ArchiveMarker.KEY);
+
+            store.heal();
+            Machine.Contents committed = machine.commit();
+            assertThat(store.objects.get(ArchiveMarker.KEY)).asString(UTF_8).isEqualTo("2\n" + id + "\n");
+
+            store.objects.put(ArchiveMarker.KEY, ("1\n" + id + "\n").getBytes(UTF_8));
+            assertThat(Machine.restored(store)).isEqualTo(committed);
+            assertThat(store.objects.get(ArchiveMarker.KEY)).asString(UTF_8).startsWith("1\n");
+
+            Machine.restored(store, new RestoreRequest(Machine.DATA, null, null, false, true));
+            assertThat(store.objects.get(ArchiveMarker.KEY)).asString(UTF_8).startsWith("2\n");
+        }
+        store.objects.put(ArchiveMarker.KEY, ("3\n" + id + "\n").getBytes(UTF_8));
+        assertThatThrownBy(() -> Machine.restored(store)).hasMessageContaining("format 3");
     }
 
     private static String describe(StoreNode node) {

@@ -17,8 +17,9 @@ final class CommitSender {
         this.conditional = conditional;
     }
 
-    /** Tries to create the marker again, with the same bytes, to see whether the store keeps its conditions. */
+    /** Raises the archive's format, and tries to create the marker again, with the same bytes, to see whether the store keeps its conditions. */
     static CommitSender probe(ObjectStore store, ArchiveMarker marker) throws IOException {
+        marker.raise(store);
         try {
             return new CommitSender(store, !store.create(ArchiveMarker.KEY, marker.bytes()));
         } catch (ObjectStore.ConditionRefusedException e) {

@@ -9,6 +9,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -19,7 +20,11 @@ import java.util.regex.Pattern;
  */
 public record ArchiveMarker(String id) {
     public static final String KEY = "keptlog-archive";
-    static final int VERSION = 1;
+    /** With 2, frames and journals may have what data directory 3 adds. */
+    static final int VERSION = 2;
+    /** Everything in this version is valid in the newest one, so only the number has to change. */
+    private static final int OLDEST_VERSION = 1;
+
     private static final Pattern LINES = Pattern.compile("([0-9]{1,9})\n([0-9a-f]{32})\n");
 
     public static String randomId() {
@@ -48,6 +53,28 @@ public record ArchiveMarker(String id) {
     }
 
     public static ArchiveMarker read(ObjectStore store) throws IOException {
+        return new ArchiveMarker(lines(store).group(2));
+    }
+
+    /** Gives the archive this build's version, after which earlier builds refuse it. Call it before the first commit. */
+    public void raise(ObjectStore store) throws IOException {
+        MatchResult lines = lines(store);
+        if (!lines.group(2).equals(id)) {
+            throw new IOException("The place has become another archive.");
+        }
+        if (Integer.parseInt(lines.group(1)) < VERSION) {
+            try {
+                store.put(KEY, ByteBuffer.wrap(bytes()));
+            } catch (IOException e) {
+                throw new IOException(
+                        "The object " + KEY + " must be replaced once, to raise the archive to format " + VERSION + ". "
+                                + e.getMessage(),
+                        e);
+            }
+        }
+    }
+
+    private static MatchResult lines(ObjectStore store) throws IOException {
         byte[] bytes = store.get(KEY);
         if (bytes == null) {
             throw new IOException(
@@ -57,11 +84,12 @@ public record ArchiveMarker(String id) {
         if (!lines.lookingAt()) {
             throw new DamagedArchiveException("The object " + KEY + " is damaged.");
         }
-        if (Integer.parseInt(lines.group(1)) != VERSION) {
-            throw new IOException("The archive has format " + lines.group(1) + ", and this program knows format "
+        int version = Integer.parseInt(lines.group(1));
+        if (version < OLDEST_VERSION || version > VERSION) {
+            throw new IOException("The archive has format " + version + ", and this program knows the formats up to "
                     + VERSION + ". Use the program that wrote it.");
         }
-        return new ArchiveMarker(lines.group(2));
+        return lines;
     }
 
     public byte[] bytes() {
