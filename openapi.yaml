@@ -2614,6 +2614,17 @@ paths:
         name: id_from
         schema:
           type: string
+      - description: "No group gets the events before this RFC 3339 time, at most\
+          \ 366 days ahead."
+        in: query
+        name: deliver_at
+        schema:
+          type: string
+      - description: "The same as a duration from now, such as 15m."
+        in: query
+        name: deliver_after
+        schema:
+          type: string
       - description: "Within the topic's idempotency_window, the same key with the\
           \ same body stores nothing and gets the first receipt."
         in: header
@@ -5427,6 +5438,10 @@ components:
           example: application/json
         data:
           description: "The payload, if it is valid JSON and has a JSON content type."
+        deliver_at:
+          type: string
+          format: date-time
+          description: No group gets the event before this time.
         delivery_count:
           type: integer
           format: int32

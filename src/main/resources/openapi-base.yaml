@@ -238,6 +238,8 @@ paths:
           schema: {type: integer, format: int64, minimum: 0, maximum: 4294967295}
         - {name: keep_headers, in: query, description: "Request headers to store with the events, separated by commas.", schema: {type: string}}
         - {name: id_from, in: query, description: The request header that serves as Idempotency-Key., schema: {type: string}}
+        - {name: deliver_at, in: query, description: "No group gets the events before this RFC 3339 time, at most 366 days ahead.", schema: {type: string}}
+        - {name: deliver_after, in: query, description: "The same as a duration from now, such as 15m.", schema: {type: string}}
         - name: Idempotency-Key
           in: header
           description: Within the topic's idempotency_window, the same key with the same body stores nothing and gets the first receipt.
@@ -661,6 +663,7 @@ components:
         offset: {type: integer, format: int64, example: 7}
         id: {type: string, example: "42", description: The message id as a decimal number.}
         time: {type: string, format: date-time, description: Time of the append.}
+        deliver_at: {type: string, format: date-time, description: No group gets the event before this time.}
         key: {$ref: "#/components/schemas/EventValue"}
         content_type: {type: string, example: application/json}
         headers: {type: object}

@@ -17,17 +17,25 @@ import org.jspecify.annotations.Nullable;
  *
  * @param key null for a message without one; an empty key is a key
  * @param headers in the order in which they were sent; a name may occur several times
+ * @param deliverAtMillis the Unix time before which no group hands the message out, or {@link #AT_ONCE}
  */
-public record EventAttributes(byte @Nullable [] key, @Nullable String contentType, List<Header> headers) {
+public record EventAttributes(
+        byte @Nullable [] key, @Nullable String contentType, List<Header> headers, long deliverAtMillis) {
+    public static final long AT_ONCE = 0;
     /** For the key, the content type, and each name and value of a header. */
     public static final int VALUE_MAX_BYTES = 8 << 10;
-    /** For all of them together, as stored. */
+    /** For all of them together, as stored. The time of delivery does not count. */
     public static final int MAX_BYTES = 128 << 10;
 
     public static final EventAttributes NONE = new EventAttributes(null, null, List.of());
 
-    /** @throws KeptlogException INVALID_KEY_VALUE_LENGTH, INVALID_HEADER_VALUE, TOO_BIG_USER_HEADERS */
     public EventAttributes(byte @Nullable [] key, @Nullable String contentType, List<Header> headers) {
+        this(key, contentType, headers, AT_ONCE);
+    }
+
+    /** @throws KeptlogException INVALID_KEY_VALUE_LENGTH, INVALID_HEADER_VALUE, TOO_BIG_USER_HEADERS */
+    public EventAttributes(
+            byte @Nullable [] key, @Nullable String contentType, List<Header> headers, long deliverAtMillis) {
         if (key != null) {
             requireShort(key.length, "A key", ErrorCode.INVALID_KEY_VALUE_LENGTH, "key");
         }
@@ -44,6 +52,7 @@ public record EventAttributes(byte @Nullable [] key, @Nullable String contentTyp
         this.key = key;
         this.contentType = contentType;
         this.headers = List.copyOf(headers);
+        this.deliverAtMillis = deliverAtMillis;
     }
 
     public record Header(byte[] name, byte[] value) {
@@ -62,16 +71,21 @@ public record EventAttributes(byte @Nullable [] key, @Nullable String contentTyp
     }
 
     public EventAttributes withKey(byte @Nullable [] newKey) {
-        return new EventAttributes(newKey, contentType, headers);
+        return new EventAttributes(newKey, contentType, headers, deliverAtMillis);
     }
 
     public EventAttributes withContentType(@Nullable String newContentType) {
-        return new EventAttributes(key, newContentType, headers);
+        return new EventAttributes(key, newContentType, headers, deliverAtMillis);
+    }
+
+    public EventAttributes withDeliverAt(long millis) {
+        return new EventAttributes(key, contentType, headers, millis);
     }
 
     /** The bytes that these attributes add to a record. */
     public int storedLength() {
-        return (int) storedLength(key, contentType, headers);
+        return (int) storedLength(key, contentType, headers)
+                + (deliverAtMillis == AT_ONCE ? 0 : RecordLayout.ATTRIBUTE_PREFIX_BYTES + Long.BYTES);
     }
 
     private static long storedLength(byte @Nullable [] key, @Nullable String contentType, List<Header> headers) {
@@ -89,6 +103,11 @@ public record EventAttributes(byte @Nullable [] key, @Nullable String contentTyp
         ByteBuffer out = ByteBuffer.allocate(storedLength()).order(ByteOrder.LITTLE_ENDIAN);
         if (key != null) {
             put(out, RecordLayout.ATTRIBUTE_KEY, key);
+        }
+        if (deliverAtMillis != AT_ONCE) {
+            out.put((byte) RecordLayout.ATTRIBUTE_DELIVER_AT)
+                    .putChar((char) Long.BYTES)
+                    .putLong(deliverAtMillis);
         }
         if (contentType != null) {
             put(out, RecordLayout.ATTRIBUTE_CONTENT_TYPE, utf8(contentType));
@@ -113,6 +132,7 @@ public record EventAttributes(byte @Nullable [] key, @Nullable String contentTyp
         ByteBuffer in = ByteBuffer.wrap(stored).order(ByteOrder.LITTLE_ENDIAN);
         byte[] key = null;
         String contentType = null;
+        long deliverAtMillis = AT_ONCE;
         var headers = new ArrayList<Header>();
         try {
             while (in.hasRemaining()) {
@@ -120,6 +140,10 @@ public record EventAttributes(byte @Nullable [] key, @Nullable String contentTyp
                 byte[] value = value(in);
                 if (type == RecordLayout.ATTRIBUTE_KEY) {
                     key = value;
+                } else if (type == RecordLayout.ATTRIBUTE_DELIVER_AT && value.length == Long.BYTES) {
+                    deliverAtMillis = ByteBuffer.wrap(value)
+                            .order(ByteOrder.LITTLE_ENDIAN)
+                            .getLong();
                 } else if (type == RecordLayout.ATTRIBUTE_CONTENT_TYPE) {
                     contentType = new String(value, UTF_8);
                 } else if (type == RecordLayout.ATTRIBUTE_HEADER_NAME
@@ -129,7 +153,7 @@ public record EventAttributes(byte @Nullable [] key, @Nullable String contentTyp
                     return null;
                 }
             }
-            return new EventAttributes(key, contentType, headers);
+            return new EventAttributes(key, contentType, headers, deliverAtMillis);
         } catch (BufferUnderflowException | KeptlogException impossibleLength) {
             return null;
         }

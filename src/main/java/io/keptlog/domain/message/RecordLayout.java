@@ -22,8 +22,9 @@ import java.nio.ByteOrder;
  * The offset of a message is the base offset of its frame plus its index in the frame; its timestamp is the frame's append time. User headers are
  * stored in Iggy's raw form: for each header the kind (u8), length (u32) and bytes of the key, then the same for the value.
  *
- * <p>Attributes are the key, the content type and the headers of an event ({@link EventAttributes}). Each is a type (u8), a length (u16) and its
- * bytes. The key comes first, and a header's value follows its name. Records from before format 2 have no attributes.
+ * <p>Attributes are the key, the time of delivery, the content type and the headers of an event ({@link EventAttributes}). Each is a type (u8), a length (u16) and its
+ * bytes. The key comes first and the time (u64, Unix milliseconds) next, so that both are found without a search. A header's value follows its
+ * name. Records from before format 2 have no attributes, and those from before format 3 have no time.
  */
 public final class RecordLayout {
     private RecordLayout() {}
@@ -46,6 +47,7 @@ public final class RecordLayout {
     static final int ATTRIBUTE_CONTENT_TYPE = 2;
     static final int ATTRIBUTE_HEADER_NAME = 3;
     static final int ATTRIBUTE_HEADER_VALUE = 4;
+    static final int ATTRIBUTE_DELIVER_AT = 5;
 
     public static final int FORM_NONE = 0;
     public static final int FORM_LIST = 1;

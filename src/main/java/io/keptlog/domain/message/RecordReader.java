@@ -120,7 +120,7 @@ public final class RecordReader {
         return payloadLength;
     }
 
-    /** 0 for a message without a key, a content type and event headers. They follow the payload. */
+    /** 0 for a message without a key, a time of delivery, a content type and event headers. They follow the payload. */
     public int attributesLength() {
         return attributesLength;
     }
@@ -128,18 +128,41 @@ public final class RecordReader {
     /** The key, or null. Cheaper than {@link #attributes}. */
     public byte @Nullable [] key() {
         long at = next - attributesLength;
-        if (attributesLength < RecordLayout.ATTRIBUTE_PREFIX_BYTES
-                || records.get(ValueLayout.JAVA_BYTE, at) != RecordLayout.ATTRIBUTE_KEY) {
-            return null;
-        }
-        int length = records.get(RecordLayout.U16, at + 1);
-        if (length > attributesLength - RecordLayout.ATTRIBUTE_PREFIX_BYTES) {
-            throw damaged();
-        }
-        return copy(at + RecordLayout.ATTRIBUTE_PREFIX_BYTES, length);
+        int length = valueLength(at, RecordLayout.ATTRIBUTE_KEY);
+        return length < 0 ? null : copy(at + RecordLayout.ATTRIBUTE_PREFIX_BYTES, length);
     }
 
-    /** The key, the content type and the event's headers, as they were stored. */
+    /** Unix milliseconds, or {@link EventAttributes#AT_ONCE}. Allocates nothing. */
+    public long deliverAtMillis() {
+        long at = next - attributesLength;
+        int keyLength = valueLength(at, RecordLayout.ATTRIBUTE_KEY);
+        if (keyLength >= 0) {
+            at += RecordLayout.ATTRIBUTE_PREFIX_BYTES + keyLength;
+        }
+        int length = valueLength(at, RecordLayout.ATTRIBUTE_DELIVER_AT);
+        if (length < 0) {
+            return EventAttributes.AT_ONCE;
+        }
+        if (length != Long.BYTES) {
+            throw damaged();
+        }
+        return records.get(RecordLayout.U64, at + RecordLayout.ATTRIBUTE_PREFIX_BYTES);
+    }
+
+    /** -1 unless an attribute of this type begins at the position. */
+    private int valueLength(long at, int type) {
+        long room = next - at - RecordLayout.ATTRIBUTE_PREFIX_BYTES;
+        if (room < 0 || records.get(ValueLayout.JAVA_BYTE, at) != type) {
+            return -1;
+        }
+        int length = records.get(RecordLayout.U16, at + 1);
+        if (length > room) {
+            throw damaged();
+        }
+        return length;
+    }
+
+    /** All attributes, as they were stored. */
     public EventAttributes attributes() {
         if (attributesLength == 0) {
             return EventAttributes.NONE;

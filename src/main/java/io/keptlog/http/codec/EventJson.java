@@ -32,7 +32,7 @@ import tools.jackson.databind.json.JsonMapper;
  * Writes stored messages in the JSON form of an event, each on one line:
  *
  * <pre>
- * {"partition_id", "offset", "id", "time", "key"?, "content_type"?, "headers", "other_headers"?, "data" | "text" | "base64"}
+ * {"partition_id", "offset", "id", "time", "deliver_at"?, "key"?, "content_type"?, "headers", "other_headers"?, "data" | "text" | "base64"}
  * </pre>
  *
  * A key or a header's value that is not UTF-8 is {@code {"base64": …}}. {@code other_headers} lists as {@code {"name", "value"}} what an object cannot
@@ -94,6 +94,11 @@ final class EventJson {
         out.put("\",\"time\":\"");
         out.put(time(message.timestampMicros()));
         out.put('"');
+        if (attributes.deliverAtMillis() != EventAttributes.AT_ONCE) {
+            out.put(",\"deliver_at\":\"");
+            out.put(TIME.format(Instant.ofEpochMilli(attributes.deliverAtMillis())));
+            out.put('"');
+        }
         byte[] key = attributes.key();
         if (key != null) {
             out.put(",\"key\":");

@@ -9,6 +9,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.EventAttributes.Header;
+import io.keptlog.service.send.DeliveryTime;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -43,6 +44,7 @@ final class EventsParser {
     private byte @Nullable [] key;
     private @Nullable String contentType;
     private @Nullable ByteBuffer payload;
+    private long deliverAtMillis;
 
     private enum Member {
         BASE64,
@@ -56,6 +58,7 @@ final class EventsParser {
         PARTITION_ID,
         OFFSET,
         TIME,
+        DELIVER_AT,
         DELIVERY_COUNT;
 
         private final String name = name().toLowerCase(Locale.ROOT);
@@ -119,6 +122,7 @@ final class EventsParser {
         key = null;
         contentType = null;
         payload = null;
+        deliverAtMillis = EventAttributes.AT_ONCE;
         for (boolean more = json.beginObject(); more; more = json.nextMember()) {
             Member member = member();
             place.member(member.name);
@@ -141,7 +145,7 @@ final class EventsParser {
         place.member(name());
         throw place.refuse(
                 ErrorCode.INVALID_COMMAND,
-                "Unknown member. An event has one of data, text and base64, and may have id, key, content_type, headers and other_headers.");
+                "Unknown member. An event has one of data, text and base64, and may have id, key, deliver_at, content_type, headers and other_headers.");
     }
 
     private void read(Member member) {
@@ -161,6 +165,10 @@ final class EventsParser {
             case ID -> id();
             case KEY -> key = value();
             case CONTENT_TYPE -> contentType = new String(string(), UTF_8);
+            case DELIVER_AT -> {
+                String time = new String(string(), UTF_8);
+                deliverAtMillis = here(() -> DeliveryTime.parseMillis(time));
+            }
             case HEADERS -> headers();
             case OTHER_HEADERS -> otherHeaders();
         }
@@ -224,7 +232,8 @@ final class EventsParser {
                     .forEach(headers::add);
         }
         String type = contentType == null && seen.contains(Member.DATA) ? ContentTypes.JSON : contentType;
-        return here(() -> new EventAttributes(shared.key() == null ? key : shared.key(), type, headers));
+        return here(
+                () -> new EventAttributes(shared.key() == null ? key : shared.key(), type, headers, deliverAtMillis));
     }
 
     private static String foldedName(Header header) {

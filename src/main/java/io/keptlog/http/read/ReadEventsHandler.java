@@ -7,6 +7,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.Quantities;
+import io.keptlog.domain.Times;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.http.ResourceAccess;
@@ -25,8 +26,6 @@ import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.time.Duration;
-import java.time.OffsetDateTime;
-import java.time.format.DateTimeParseException;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -178,17 +177,11 @@ public class ReadEventsHandler {
     }
 
     private static From time(String text) {
-        try {
-            // RFC 3339 allows a space for the T, and a plus that is not escaped arrives as a space.
-            return new From.Time(
-                    OffsetDateTime.parse(text.replaceFirst("^(.{10}) ", "$1T").replace(' ', '+'))
-                            .toInstant());
-        } catch (DateTimeParseException e) {
-            throw new KeptlogException(
-                    ErrorCode.INVALID_FORMAT,
-                    "'from' must be first, now, a time with its zone such as 2026-12-26T08:00:00Z, or a duration with its unit such as 15m.",
-                    "from");
-        }
+        return new From.Time(Times.parse(text)
+                .orElseThrow(() -> new KeptlogException(
+                        ErrorCode.INVALID_FORMAT,
+                        "'from' must be first, now, a time with its zone such as 2026-12-26T08:00:00Z, or a duration with its unit such as 15m.",
+                        "from")));
     }
 
     private static Duration maxWait(@Nullable String text) {

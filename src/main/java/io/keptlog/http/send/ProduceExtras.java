@@ -10,6 +10,7 @@ import io.keptlog.http.codec.ExtraMembers;
 import io.keptlog.http.extras.Extras;
 import io.keptlog.http.extras.Setting;
 import io.keptlog.http.extras.Warnings;
+import io.keptlog.service.send.DeliveryTime;
 import io.keptlog.service.send.ProduceService.Destination;
 import io.keptlog.service.send.ProduceService.Partitioning;
 import jakarta.servlet.http.HttpServletRequest;
@@ -119,6 +120,11 @@ record ProduceExtras(
         all.add(Setting.of("key_from", ON_EVENTS, value -> false));
         all.add(Setting.of("id_from", ON_EVENTS, value -> false));
         all.add(Setting.of("keep_headers", ON_EVENTS, value -> false));
+        // Only in the query: in a body, programs have members of their own with such names.
+        if (String.valueOf(request.getQueryString()).contains("deliver_")) {
+            all.add(Setting.of(DeliveryTime.AT, ON_EVENTS, value -> false));
+            all.add(Setting.of(DeliveryTime.AFTER, ON_EVENTS, value -> false));
+        }
         all.add(Setting.withValue("split", ON_EVENTS, form == Form.LINES ? "lines" : "none"));
         PLAIN_HEADERS.forEach(header -> all.add(Setting.withValue(header, use(header), request.getHeader(header))));
         return all;

@@ -19,6 +19,7 @@ import io.keptlog.http.edge.HttpSettings;
 import io.keptlog.http.edge.MessageBody;
 import io.keptlog.http.extras.Extras;
 import io.keptlog.http.extras.Warnings;
+import io.keptlog.service.send.DeliveryTime;
 import io.keptlog.service.send.EventBatches;
 import io.keptlog.service.send.EventBatches.Stored;
 import io.keptlog.service.send.EventSendService;
@@ -45,7 +46,16 @@ class SendEventsHandler {
     private static final String MESSAGE_ID = "Keptlog-Message-Id";
     private static final String IDEMPOTENCY_KEY = "Idempotency-Key";
     private static final Extras.Known KNOWN = new Extras.Known(
-            Set.of("split", "key", "key_from", "partition_id", "keep_headers", "id_from", "ack"),
+            Set.of(
+                    "split",
+                    "key",
+                    "key_from",
+                    "partition_id",
+                    "keep_headers",
+                    "id_from",
+                    "ack",
+                    DeliveryTime.AT,
+                    DeliveryTime.AFTER),
             List.of(
                     KEY,
                     PARTITION,
@@ -95,7 +105,9 @@ class SendEventsHandler {
         Partitioning partitioning = partitioning(request, form.shared().key());
         WriteHeaders.requireFixed(options, partitioning, "partition_id");
         BatchSize size = form.isStreamed() ? OF_LINES : form.atomic() ? ofAtomicBody : ofWholeBody;
-        var send = new SendRequest(at.stream(), at.topic(), partitioning, options, size, idempotencyKey);
+        DeliveryTime time =
+                DeliveryTime.of(parameter(request, DeliveryTime.AT), parameter(request, DeliveryTime.AFTER));
+        var send = new SendRequest(at.stream(), at.topic(), partitioning, options, size, idempotencyKey, time);
         MessageBody body = MessageBody.of(request);
         try (EventBatches batches = events.begin(send, check, body::reserve)) {
             var doubts = new Doubts(0, 0, 0, false);

@@ -36,6 +36,7 @@ public final class EventBatches implements EventSink, AutoCloseable {
     private final PartitionAppends appends;
     private final IntFunction<BatchBuilder> builders;
     private final InstantSource clock;
+    private final TimeCheck timeCheck;
     /** For each collected event its partition in the high half and its position in the low half, so that sorting keeps the order. */
     private long[] places = new long[1];
 
@@ -49,18 +50,28 @@ public final class EventBatches implements EventSink, AutoCloseable {
     private boolean replaysDeadLetters;
     private long originMicros;
     private @Nullable IdempotencyKey idempotencyKey;
+    private long added;
+    /** The request's time of delivery for the batch that is being collected; null before its first event. */
+    private @Nullable Long deliverAtMillis;
+
+    /** Throws if an event must not be stored with its own time of delivery. */
+    interface TimeCheck {
+        void require(long millis, String field);
+    }
 
     EventBatches(
             TopicEntry topic,
             SendRequest request,
             PartitionAppends appends,
             IntFunction<BatchBuilder> builders,
-            InstantSource clock) {
+            InstantSource clock,
+            TimeCheck timeCheck) {
         this.topic = topic;
         this.request = request;
         this.appends = appends;
         this.builders = builders;
         this.clock = clock;
+        this.timeCheck = timeCheck;
     }
 
     @Override
@@ -73,7 +84,11 @@ public final class EventBatches implements EventSink, AutoCloseable {
     }
 
     @Override
-    public void add(EventAttributes next, byte[] payload, int from, int length, long idHigh, long idLow) {
+    public void add(EventAttributes sent, byte[] payload, int from, int length, long idHigh, long idLow) {
+        if (sent.deliverAtMillis() != EventAttributes.AT_ONCE && request.deliveryTime() == null) {
+            timeCheck.require(sent.deliverAtMillis(), "events[" + added + "]." + DeliveryTime.AT);
+        }
+        EventAttributes next = withRequestsTime(sent);
         boolean changed = !next.equals(attributes);
         int bytes = RecordLayout.HEADER_BYTES + length + (changed ? next.storedLength() : attributesBytes);
         if (collected == null) {
@@ -85,6 +100,8 @@ public final class EventBatches implements EventSink, AutoCloseable {
                         && (long) builder.bodyLength() + bytes > request.size().bytes())) {
             requireSeveralBatchesAllowed();
             flush(builder);
+            next = withRequestsTime(sent);
+            changed = !next.equals(attributes);
         }
         int index = builder.count();
         if (changed) {
@@ -105,6 +122,19 @@ public final class EventBatches implements EventSink, AutoCloseable {
         builder.begin();
         builder.payload(payload, from, length);
         builder.end(idHigh, idLow, originMicros);
+        added++;
+    }
+
+    /** A body of lines may be endless, so a delay counts anew for each batch. */
+    private EventAttributes withRequestsTime(EventAttributes sent) {
+        DeliveryTime time = request.deliveryTime();
+        if (time == null) {
+            return sent;
+        }
+        if (deliverAtMillis == null) {
+            deliverAtMillis = time.millis(clock.instant());
+        }
+        return sent.withDeliverAt(deliverAtMillis);
     }
 
     private boolean eachKeyChooses() {
@@ -156,6 +186,7 @@ public final class EventBatches implements EventSink, AutoCloseable {
             appends.append(partitionAt(0), all);
         }
         spansPartitions = false;
+        deliverAtMillis = null;
         builder.reset();
     }
 

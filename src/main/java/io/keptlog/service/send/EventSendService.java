@@ -11,6 +11,7 @@ import io.keptlog.service.FormatGate;
 import io.keptlog.service.send.ProduceService.Partitioning;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.Format;
+import java.time.Instant;
 import java.time.InstantSource;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -38,6 +39,7 @@ public final class EventSendService {
      * @param partitioning BALANCED lets each event's key choose; the events without one share a partition
      * @param size where one batch ends and the next begins
      * @param idempotencyKey if there is one, all events must fit into one batch for one partition
+     * @param deliveryTime replaces the events' own
      */
     public record SendRequest(
             Identifier stream,
@@ -45,7 +47,18 @@ public final class EventSendService {
             Partitioning partitioning,
             WriteOptions options,
             BatchSize size,
-            byte @Nullable [] idempotencyKey) {}
+            byte @Nullable [] idempotencyKey,
+            @Nullable DeliveryTime deliveryTime) {
+        public SendRequest(
+                Identifier stream,
+                Identifier topic,
+                Partitioning partitioning,
+                WriteOptions options,
+                BatchSize size,
+                byte @Nullable [] idempotencyKey) {
+            this(stream, topic, partitioning, options, size, idempotencyKey, null);
+        }
+    }
 
     /** @param bytes as stored; a larger event gets a batch of its own */
     public record BatchSize(int events, long bytes) {}
@@ -64,6 +77,11 @@ public final class EventSendService {
     public EventBatches begin(SendRequest request, Runnable beforeAppend, LongConsumer memory) {
         format.require(Format.EVENTS, "Events");
         TopicEntry topic = CatalogLookup.topic(catalog.state(), request.stream(), request.topic(), Missing.SPECIFIC);
+        DeliveryTime time = request.deliveryTime();
+        if (time != null) {
+            Instant now = clock.instant();
+            requireDeliverable(time.millis(now), now, time.field());
+        }
         return new EventBatches(
                 topic,
                 request,
@@ -75,6 +93,12 @@ public final class EventSendService {
                         request.options(),
                         beforeAppend),
                 expectedBytes -> new BatchBuilder(pool, expectedBytes, memory),
-                clock);
+                clock,
+                (millis, field) -> requireDeliverable(millis, clock.instant(), field));
+    }
+
+    private void requireDeliverable(long millis, Instant now, String field) {
+        DeliveryTime.requireWithinReach(millis, now, field);
+        format.require(Format.JOBS, "Events with a time of delivery");
     }
 }

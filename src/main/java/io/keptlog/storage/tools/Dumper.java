@@ -216,6 +216,12 @@ public final class Dumper {
                     .with("headers_length", reader.headersLength())
                     .withUnlessNull(
                             "key", key == null ? null : Base64.getEncoder().encodeToString(key))
+                    .withUnlessNull(
+                            "deliver_at",
+                            attributes.deliverAtMillis() == EventAttributes.AT_ONCE
+                                    ? null
+                                    : Instant.ofEpochMilli(attributes.deliverAtMillis())
+                                            .toString())
                     .withUnlessNull("content_type", attributes.contentType())
                     .withUnlessNull(
                             "event_headers",

@@ -49,6 +49,26 @@ class EventAttributesTest {
         assertThat(texts(reader.attributes().headers())).containsExactly("a=" + value, "a=2");
     }
 
+    @ParameterizedTest
+    @ValueSource(longs = {EventAttributes.AT_ONCE, 1, 1_800_000_000_123L})
+    void theTimeOfDeliveryIsFoundWithAndWithoutOtherAttributes(long millis) {
+        var rest = new EventAttributes(null, "text/plain", List.of(header("a", "b")));
+        for (EventAttributes others : List.of(
+                EventAttributes.NONE, EventAttributes.NONE.withKey(new byte[0]), rest, rest.withKey(new byte[] {5, 8, 0
+                }))) {
+            var builder = new BatchBuilder(new BufferPool(), 0);
+            builder.attributes(others.withDeliverAt(millis));
+            builder.begin();
+            builder.end(0, 1, 0);
+
+            RecordReader reader = first(builder);
+            assertThat(reader.deliverAtMillis()).isEqualTo(millis);
+            assertThat(reader.attributes().deliverAtMillis()).isEqualTo(millis);
+            assertThat(reader.key()).isEqualTo(others.key());
+            assertThat(reader.attributes().contentType()).isEqualTo(others.contentType());
+        }
+    }
+
     @Test
     void longerValuesAreRefused() {
         byte[] most = new byte[EventAttributes.VALUE_MAX_BYTES];

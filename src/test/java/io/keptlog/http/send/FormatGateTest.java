@@ -7,6 +7,7 @@ import io.keptlog.domain.Durability;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.domain.message.RecordLayout;
 import io.keptlog.domain.message.Slice;
@@ -16,13 +17,17 @@ import io.keptlog.service.FormatGate;
 import io.keptlog.service.Refusal;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.archive.ArchiveService;
+import io.keptlog.service.send.DeliveryTime;
+import io.keptlog.service.send.EventBatches;
 import io.keptlog.service.send.EventSendService;
 import io.keptlog.service.send.ProduceService;
 import io.keptlog.service.send.WriteOptions;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import io.keptlog.system.harness.Client;
 import java.lang.reflect.Proxy;
 import java.util.Map;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import org.springframework.mock.web.MockHttpServletRequest;
 import org.springframework.mock.web.MockHttpServletResponse;
@@ -78,5 +83,38 @@ public class FormatGateTest {
 
         upgraded = true;
         events.begin(request, () -> {}, bytes -> {}).close();
+    }
+
+    @Test
+    void onlyEventsWithATimeWaitForTheUpgradeFromCatalog3() {
+        server.aTopic(1, Map.of());
+        server.catalogStore.upgradingFrom(Format.EVENTS);
+        var events = new EventSendService(
+                server.catalogStore,
+                server.produce,
+                new FormatGate(server.catalogStore),
+                new BufferPool(),
+                server.clock);
+        Function<DeliveryTime, EventBatches> begin = time -> events.begin(
+                new EventSendService.SendRequest(
+                        ServiceFixture.id(0),
+                        ServiceFixture.id(0),
+                        ProduceService.Partitioning.BALANCED,
+                        new WriteOptions(true, null, false, null, MessageBatch.ANY_OFFSET),
+                        new EventSendService.BatchSize(10, 1_000),
+                        null,
+                        time),
+                () -> {},
+                bytes -> {});
+        Refusal.expect(ErrorCode.UPGRADE_IN_PROGRESS, () -> begin.apply(new DeliveryTime.At(1))
+                .close());
+        try (EventBatches batches = begin.apply(null)) {
+            Refusal.expect(
+                    ErrorCode.UPGRADE_IN_PROGRESS,
+                    () -> batches.add(EventAttributes.NONE.withDeliverAt(1), new byte[1], 0, 1, 0, 1));
+            batches.add(EventAttributes.NONE, new byte[1], 0, 1, 0, 1);
+            batches.finish();
+            assertThat(batches.await().events()).isEqualTo(1);
+        }
     }
 }
