@@ -16,7 +16,7 @@ COPY clients/keptlog-client/src/main clients/keptlog-client/src/main
 COPY src/packaging src/packaging
 # With a list of its parts (CycloneDX). Unpacked: starts faster than the one jar, and libraries become a layer of their own.
 RUN --mount=type=cache,target=/root/.m2 \
-    mvn -B -ntp -q -Pquick,sbom -DskipTests package \
+    mvn -B -ntp -q -Psbom -DskipTests package \
  && java -Djarmode=tools -jar target/keptlog.jar extract --destination /app
 
 FROM docker.io/library/eclipse-temurin:25-jdk AS runtime

@@ -24,6 +24,8 @@
   <properties>
     <java.version>25</java.version>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+    <!-- The time of all entries in the jar, so that building twice gives the same bytes. Set it for each release. -->
+    <project.build.outputTimestamp>2026-12-26T00:00:00Z</project.build.outputTimestamp>
     <springdoc.version>3.2.0</springdoc.version>
     <archunit.version>1.5.1</archunit.version>
     <error-prone.version>2.42.0</error-prone.version>
@@ -54,6 +56,8 @@
       junit.jupiter.extensions.autodetection.include=io.keptlog.*
     </keptlog.junit>
     <keptlog.error-prone>-Xplugin:ErrorProne -Xep:NonApiType:OFF -Xep:ArrayRecordComponent:OFF -Xep:SameNameButDifferent:OFF -Xep:StringSplitter:OFF -Xep:MissingSummary:OFF -Xep:InvalidParam:OFF -XepDisableWarningsInGeneratedCode</keptlog.error-prone>
+    <keptlog.lint.skip>false</keptlog.lint.skip>
+    <spotless.check.skip>${keptlog.lint.skip}</spotless.check.skip>
     <!-- Whether the jar has a list of its parts: the profile sbom says so. -->
     <keptlog.sbom>false</keptlog.sbom>
     <keptlog.jvm>--enable-native-access=ALL-UNNAMED</keptlog.jvm>
@@ -368,6 +372,17 @@
       <artifactId>pulsar-client-admin</artifactId>
       <version>${pulsar.version}</version>
       <scope>test</scope>
+      <exclusions>
+        <!-- Their ranges of versions make Maven ask every repository that any POM names. -->
+        <exclusion>
+          <groupId>org.apache.pulsar</groupId>
+          <artifactId>bouncy-castle-bc</artifactId>
+        </exclusion>
+        <exclusion>
+          <groupId>org.bouncycastle</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
     </dependency>
     <dependency>
       <!-- The admin server of BookKeeper's own distribution. -->
@@ -510,35 +525,10 @@
           <parameters>true</parameters>
           <showWarnings>true</showWarnings>
           <compilerArgs>
-            <arg>-Xlint:all,-processing,-classfile,-serial</arg>
-            <arg>-Werror</arg>
-            <arg>-XDcompilePolicy=simple</arg>
-            <arg>--should-stop=ifError=FLOW</arg>
-            <arg>${keptlog.error-prone} -XepExcludedPaths:.*/generated-sources/.* -XepOpt:NullAway:OnlyNullMarked=true -Xep:NullAway:ERROR -Xep:DefaultLocale:ERROR -Xep:StringCaseLocaleUsage:ERROR -Xep:DefaultCharset:ERROR</arg>
             <arg>-J-XX:TieredStopAtLevel=1</arg>
-            <arg>-J--sun-misc-unsafe-memory-access=allow</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
-            <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
-            <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
+            <arg>-J-XX:+UseSerialGC</arg>
           </compilerArgs>
           <annotationProcessorPaths>
-            <path>
-              <groupId>com.google.errorprone</groupId>
-              <artifactId>error_prone_core</artifactId>
-              <version>${error-prone.version}</version>
-            </path>
-            <path>
-              <groupId>com.uber.nullaway</groupId>
-              <artifactId>nullaway</artifactId>
-              <version>${nullaway.version}</version>
-            </path>
             <path>
               <groupId>org.springframework.boot</groupId>
               <artifactId>spring-boot-configuration-processor</artifactId>
@@ -569,7 +559,57 @@
             </configuration>
           </execution>
           <execution>
+            <!-- Error Prone and NullAway, on a second copy of the classes. This goal, unlike compile, leaves the project's artifact alone. -->
+            <id>lint</id>
+            <phase>pre-integration-test</phase>
+            <goals>
+              <goal>testCompile</goal>
+            </goals>
+            <configuration>
+              <skip>${keptlog.lint.skip}</skip>
+              <compileSourceRoots>
+                <compileSourceRoot>${project.basedir}/src/main/java</compileSourceRoot>
+                <compileSourceRoot>${project.basedir}/clients/keptlog-client/src/main/java</compileSourceRoot>
+              </compileSourceRoots>
+              <outputDirectory>${project.build.directory}/linted-classes</outputDirectory>
+              <generatedTestSourcesDirectory>${project.build.directory}/linted-sources</generatedTestSourcesDirectory>
+              <compilerArgs combine.self="override">
+                <arg>-Xlint:all,-processing,-classfile,-serial</arg>
+                <arg>-Werror</arg>
+                <arg>-XDcompilePolicy=simple</arg>
+                <arg>--should-stop=ifError=FLOW</arg>
+                <arg>${keptlog.error-prone} -XepOpt:NullAway:OnlyNullMarked=true -Xep:NullAway:ERROR -Xep:DefaultLocale:ERROR -Xep:StringCaseLocaleUsage:ERROR -Xep:DefaultCharset:ERROR</arg>
+                <arg>-J-XX:TieredStopAtLevel=1</arg>
+                <arg>-J--sun-misc-unsafe-memory-access=allow</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
+                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
+                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
+                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
+              </compilerArgs>
+              <annotationProcessorPaths combine.self="override">
+                <path>
+                  <groupId>com.google.errorprone</groupId>
+                  <artifactId>error_prone_core</artifactId>
+                  <version>${error-prone.version}</version>
+                </path>
+                <path>
+                  <groupId>com.uber.nullaway</groupId>
+                  <artifactId>nullaway</artifactId>
+                  <version>${nullaway.version}</version>
+                </path>
+              </annotationProcessorPaths>
+            </configuration>
+          </execution>
+          <execution>
             <id>default-testCompile</id>
+            <!-- spring-boot:run builds up to the phase before this one, and needs no tests. -->
+            <phase>process-test-classes</phase>
             <configuration>
               <compilerArgs combine.self="override">
                 <arg>-Xlint:all,-processing,-classfile,-serial,-try</arg>
@@ -623,7 +663,7 @@
             <goals>
               <goal>check</goal>
             </goals>
-            <phase>validate</phase>
+            <phase>pre-integration-test</phase>
           </execution>
         </executions>
       </plugin>
@@ -749,10 +789,55 @@
       </properties>
     </profile>
     <profile>
+      <!-- -DskipTests means all of them, also the system tests and the linters. -->
+      <id>without-tests</id>
+      <activation>
+        <property>
+          <name>skipTests</name>
+          <value>true</value>
+        </property>
+      </activation>
+      <properties>
+        <maven.test.skip>true</maven.test.skip>
+        <keptlog.lint.skip>true</keptlog.lint.skip>
+      </properties>
+    </profile>
+    <profile>
+      <!-- Also installs the Java client and the Spring Boot starter: mvn -Pclients -DskipTests install -->
+      <id>clients</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-invoker-plugin</artifactId>
+            <version>3.10.1</version>
+            <executions>
+              <execution>
+                <phase>install</phase>
+                <goals>
+                  <goal>run</goal>
+                </goals>
+                <configuration>
+                  <pom>clients/pom.xml</pom>
+                  <goals>
+                    <goal>install</goal>
+                  </goals>
+                  <properties>
+                    <skipTests>true</skipTests>
+                  </properties>
+                  <noLog>true</noLog>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
       <!-- For the inner loop: no Error Prone, no format check. `mvn verify` has both. -->
       <id>quick</id>
       <properties>
-        <spotless.check.skip>true</spotless.check.skip>
+        <keptlog.lint.skip>true</keptlog.lint.skip>
       </properties>
       <build>
         <plugins>
@@ -769,18 +854,6 @@
                 </configuration>
               </execution>
             </executions>
-            <configuration>
-              <compilerArgs combine.self="override">
-                <arg>-J-XX:TieredStopAtLevel=1</arg>
-              </compilerArgs>
-              <annotationProcessorPaths combine.self="override">
-                <path>
-                  <groupId>org.springframework.boot</groupId>
-                  <artifactId>spring-boot-configuration-processor</artifactId>
-                  <version>${project.parent.version}</version>
-                </path>
-              </annotationProcessorPaths>
-            </configuration>
           </plugin>
         </plugins>
       </build>
@@ -794,8 +867,8 @@
       </properties>
     </profile>
     <profile>
-      <!-- For releases and images: the jar has a list of its parts, META-INF/sbom/application.cdx.json. Needs a network, and looks at many
-           repositories, so it is not in every build: mvn -Psbom package -->
+      <!-- For releases and images: the jar has a list of its parts, META-INF/sbom/application.cdx.json. It reads the POM of every
+           dependency, so it is not in every build: mvn -Psbom package -->
       <id>sbom</id>
       <properties>
         <keptlog.sbom>true</keptlog.sbom>

@@ -8,7 +8,7 @@
 #   checks/faults.sh                  what was reached so far
 #
 # Each round that was checked is a line of target/faults/sum.txt, so a run that is ended early still counts. A run that fails leaves its log
-# beside it and a line that names it. Build the jar before: mvn -Pquick package -DskipTests.
+# beside it and a line that names it. Build the jar and the tests before: mvn -Pquick package -DskipTests -Dmaven.test.skip=false.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 out=${KEPTLOG_FAULTS:-target/faults}

@@ -24,6 +24,7 @@
   <properties>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+    <project.build.outputTimestamp>2026-12-26T00:00:00Z</project.build.outputTimestamp>
     <!-- The same versions and checks as in the server's pom.xml, which compiles keptlog-client too. -->
     <jackson.version>3.1.8</jackson.version>
     <jspecify.version>1.0.1</jspecify.version>
@@ -165,6 +166,33 @@
   </build>
 
   <profiles>
+    <profile>
+      <!-- As in the server's pom.xml, -DskipTests also leaves out the linters. -->
+      <id>without-tests</id>
+      <activation>
+        <property>
+          <name>skipTests</name>
+          <value>true</value>
+        </property>
+      </activation>
+      <properties>
+        <maven.test.skip>true</maven.test.skip>
+        <spotless.check.skip>true</spotless.check.skip>
+      </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <configuration>
+              <compilerArgs combine.self="override">
+                <arg>-J-XX:TieredStopAtLevel=1</arg>
+              </compilerArgs>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
     <profile>
       <!-- The formatter uses internals of the compiler that Maven itself runs on, and knows those up to Java 23. -->
       <id>maven-on-a-newer-java</id>

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http;
 
+import java.io.UncheckedIOException;
+import org.springframework.core.io.Resource;
+import org.springframework.util.DigestUtils;
 import io.keptlog.http.edge.Accept;
 import io.swagger.v3.oas.annotations.Hidden;
 import jakarta.servlet.http.HttpServletRequest;
@@ -50,12 +53,21 @@ class ConsoleController {
 
         @Override
         public void addResourceHandlers(ResourceHandlerRegistry registry) {
-            registry.addResourceHandler("/assets/uplot/**")
-                    .addResourceLocations(UPLOT)
-                    .setCacheControl(CacheControl.noCache());
-            registry.addResourceHandler("/assets/**")
-                    .addResourceLocations("classpath:/console/assets/")
-                    .setCacheControl(CacheControl.noCache());
-        }
+serve(registry, "/assets/uplot/**", UPLOT);
+serve(registry, "/assets/**", "classpath:/console/assets/");
+}
+
+/** Changes are found by content, because builds are reproducible and give all files the same time. */
+private static void serve(ResourceHandlerRegistry registry, String path, String location) {
+    registry.addResourceHandler(path).addResourceLocations(location).setCacheControl(CacheControl.noCache()).setUseLastModified(false).setEtagGenerator(ConsoleAssets::digest);
+}
+
+private static String digest(Resource asset) {
+    try {
+        return DigestUtils.md5DigestAsHex(asset.getContentAsByteArray());
+    } catch (IOException e) {
+        throw new UncheckedIOException(e);
     }
+}
+}
 }

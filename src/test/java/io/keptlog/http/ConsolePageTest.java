@@ -74,7 +74,9 @@ class ConsolePageTest {
         assertThat(names).hasSizeGreaterThanOrEqualTo(6).allSatisfy(name -> {
             Reply asset = RawSocket.send(port, "GET", "/" + name, "").expect(200);
             assertThat(asset.header("Cache-Control")).isEqualTo("no-cache");
-            assertThat(asset.header("Last-Modified")).isNotEmpty();
+            // All builds give their files the same time, so only the content can tell a browser of a change.
+            assertThat(asset.header("ETag")).isNotEmpty();
+            assertThat(asset.header("Last-Modified")).isNullOrEmpty();
             assertThat(asset.header("X-Content-Type-Options")).isEqualTo("nosniff");
         });
     }
