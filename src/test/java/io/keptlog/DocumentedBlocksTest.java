@@ -27,27 +27,18 @@ class DocumentedBlocksTest {
     private static final Pattern CONTAINERS = Pattern.compile("(docker|kubectl) .*|-e KEPTLOG_.* keptlog");
 
     /** The bash blocks of a document, top to bottom, and a test that names the document and runs them all. */
-    private static final Map<String, String> RUN_WHOLE = Map.of(
-            "README.md",
-            "system/ReadmeTourIT",
-            "docs/api.md",
-            "system/DocumentedCommandsIT",
-            "docs/backup.md",
-            "system/ArchiveIT",
-            "docs/claims.md",
-            "system/DocumentedCommandsIT",
-            "docs/command-line.md",
-            "system/DocumentedCommandsIT",
-            "docs/events.md",
-            "system/DocumentedCommandsIT",
-            "docs/live.md",
-            "system/DocumentedCommandsIT",
-            "docs/migration.md",
-            "system/DocumentedCommandsIT",
-            "docs/senders.md",
-            "http/SendersTest",
-            "examples/README.md",
-            "system/ExamplesIT");
+    private static final Map<String, String> RUN_WHOLE = Map.ofEntries(
+            Map.entry("README.md", "system/ReadmeTourIT"),
+            Map.entry("docs/start.md", "system/ReadmeTourIT"),
+            Map.entry("docs/api.md", "system/DocumentedCommandsIT"),
+            Map.entry("docs/backup.md", "system/ArchiveIT"),
+            Map.entry("docs/claims.md", "system/DocumentedCommandsIT"),
+            Map.entry("docs/command-line.md", "system/DocumentedCommandsIT"),
+            Map.entry("docs/events.md", "system/DocumentedCommandsIT"),
+            Map.entry("docs/live.md", "system/DocumentedCommandsIT"),
+            Map.entry("docs/migration.md", "system/DocumentedCommandsIT"),
+            Map.entry("docs/senders.md", "http/SendersTest"),
+            Map.entry("examples/README.md", "system/ExamplesIT"));
 
     /** Bash blocks that are run one by one: the document, the heading above, the test. */
     private static final Map<String, String> RUN_BY_HEADING = Map.of(
@@ -57,15 +48,24 @@ class DocumentedBlocksTest {
     /** Lines of sh blocks: the document, how the line begins, and the file that runs it, or why nothing does. */
     private static final List<Line> LINES = List.of(
             new Line("README.md", "mvn spring-boot:run ", "src/test/java/io/keptlog/system/ReadmeTourIT.java", ""),
-            new Line("README.md", "mvn verify ", ".ci/run", ""),
             new Line(
                     "README.md",
+                    "export KEPTLOG_ROOT_USERNAME",
+                    "src/test/java/io/keptlog/system/ReadmeTourIT.java",
+                    ""),
+            new Line("README.md", "mvn verify ", ".ci/run", ""),
+            new Line(
+                    "docs/start.md",
                     "tail -f access.log | bin/keptlog produce",
                     "src/test/java/io/keptlog/system/DocumentedCommandsIT.java",
                     ""),
-            new Line("README.md", "bin/keptlog tail", "src/test/java/io/keptlog/system/DocumentedCommandsIT.java", ""),
             new Line(
-                    "README.md",
+                    "docs/start.md",
+                    "bin/keptlog tail",
+                    "src/test/java/io/keptlog/system/DocumentedCommandsIT.java",
+                    ""),
+            new Line(
+                    "docs/start.md",
                     "bin/keptlog explain",
                     "src/test/java/io/keptlog/system/DocumentedCommandsIT.java",
                     ""),

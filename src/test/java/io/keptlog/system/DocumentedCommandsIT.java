@@ -163,13 +163,13 @@ class DocumentedCommandsIT {
     }
 
     @Test
-    void theReadmesCommandsSendShowAndExplain() throws Exception {
+    void theToursCommandsSendShowAndExplain() throws Exception {
         server.client().createStream("shop");
         for (String topic : List.of("lines", "orders")) {
             server.client().createTopic("shop", topic, 1, "persisted");
         }
         Files.writeString(directory.resolve("access.log"), "GET /\nGET /about\n");
-        List<String> commands = PastedCommands.single(Path.of("README.md")).stream()
+        List<String> commands = PastedCommands.single(Path.of("docs/start.md")).stream()
                 .filter(command -> command.contains("bin/keptlog"))
                 .toList();
         assertThat(commands).hasSize(3);
@@ -185,7 +185,7 @@ class DocumentedCommandsIT {
                 """
                         .formatted(commands.toArray());
 
-        Shell.Outcome outcome = PastedCommands.run("README.md", script, directory, server);
+        Shell.Outcome outcome = PastedCommands.run("docs/start.md", script, directory, server);
 
         assertThat(outcome.exitCode()).as(outcome.output()).isZero();
         assertThat(outcome.output()).contains("GET /about").containsPattern("power loss +kept +0 ");

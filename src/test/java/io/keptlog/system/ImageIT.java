@@ -27,10 +27,10 @@ class ImageIT {
     private static final String IMAGE = "keptlog-readme-test";
     private static final Pattern BASE_IMAGE = Pattern.compile("(?m)^FROM (\\S+/\\S+)");
 
-    /** README's docker lines as they are, except for names and the port. */
+    /** The tour's docker lines as they are, except for names and the port. */
     // Reported elsewhere: rqlite PR 2400.
     @Test
-    void theImageOfTheReadmeKeepsMessagesWhenItIsKilled() throws IOException {
+    void theImageOfTheTourKeepsMessagesWhenItIsKilled() throws IOException {
         String engine = Stream.of("docker", "podman")
                 .filter(name -> Shell.has(name) && Shell.tryRun(name, "info").exitCode() == 0)
                 .findFirst()
@@ -46,7 +46,7 @@ class ImageIT {
                     "skipped: needs the base image, see " + engine + " pull " + image);
         }
         String address = "127.0.0.1:" + FreePorts.next();
-        List<String> lines = PastedCommands.single(Path.of("README.md")).stream()
+        List<String> lines = PastedCommands.single(Path.of("docs/start.md")).stream()
                 .filter(line -> line.startsWith("docker "))
                 .map(line -> line.replace("docker ", engine + " ")
                         .replace("keptlog", IMAGE)

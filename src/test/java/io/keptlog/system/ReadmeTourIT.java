@@ -11,13 +11,14 @@ import io.keptlog.system.harness.UnpackedJar;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The commands of the README's tour, taken from it as they are and run in bash. Only the port is another one. */
+/** The commands of the README and of the tour, taken as they are and run in bash. Only the port is another one. */
 class ReadmeTourIT {
     @TempDir
     Path directory;
@@ -35,23 +36,47 @@ class ReadmeTourIT {
         tour(directory, bin + ":" + System.getenv("PATH"));
     }
 
-    /** A stranger's way: a fresh clone, Maven builds and runs it. */
+    /** A stranger's way: a fresh clone, Maven builds and runs it, and the README's first screen gives a receipt. */
     @Test
     @Tag("long")
-    void theTourWorksInAFreshClone() throws Exception {
+    void aFreshCloneGivesTheReadmesReceipt() throws Exception {
         Path clone = directory.resolve("clone");
         Shell.run("git", "clone", "-q", Path.of("").toAbsolutePath().toString(), clone.toString());
-        // What looks at the code has looked at it in this build.
-        Files.writeString(
-                Files.createDirectories(clone.resolve(".mvn")).resolve("maven.config"),
-                "-Pquick\n-Dmaven.test.skip=true\n");
-        tour(clone, System.getenv("PATH"));
+        Path readme = clone.resolve("README.md");
+        List<String> start = PastedCommands.single(readme);
+        List<String> calls = PastedCommands.of(readme)
+                .lines()
+                .filter(line -> !line.isBlank())
+                .toList();
+        // The README shows the send first, and then what comes before it.
+        String script =
+                """
+                set -eu
+                %s
+                %s > keptlog.out 2>&1 < /dev/null &
+                until grep -qs Ready: keptlog.out; do kill -0 $! || { cat keptlog.out; exit 1; }; sleep 0.2; done
+                %s
+                %s
+                """
+                        .formatted(
+                                start.get(0),
+                                start.get(1).replaceFirst("#.*", ""),
+                                String.join("\n", calls.subList(1, calls.size())),
+                                calls.getFirst());
+        int port = FreePorts.next();
+        Shell.Outcome outcome = PastedCommands.run(script, clone, port, Map.of("SERVER_PORT", Integer.toString(port)));
+        PastedCommands.requireShown(readme, outcome.output());
+        assertThat(clone.resolve("target/test-classes/io/keptlog/ArchitectureTest.class"))
+                .as("no test is compiled")
+                .doesNotExist();
+        assertThat(clone.resolve("target/linted-classes")).doesNotExist();
     }
 
     private static void tour(Path where, String path) throws Exception {
         int port = FreePorts.next();
         Path readme = where.resolve("README.md");
-        String script = PastedCommands.of(readme);
+        Path tour = Path.of("docs/start.md");
+        String script = PastedCommands.of(tour);
         assertThat(script).as("the tour names its port").contains("127.0.0.1:3000");
         Shell.Outcome outcome = PastedCommands.run(
                 "set -u\n" + script + "\ncurl -fs -o /dev/null http://127.0.0.1:3000/ping",
@@ -60,7 +85,7 @@ class ReadmeTourIT {
                 Map.of("PATH", path, "SERVER_PORT", Integer.toString(port)));
         String seen = outcome.output();
         System.out.println(seen);
-        PastedCommands.requireShown(readme, seen);
+        PastedCommands.requireShown(tour, seen);
         assertThat(outcome.exitCode())
                 .as("the server runs at the end of the tour\n" + Files.readString(where.resolve("keptlog.out")))
                 .isZero();
@@ -72,7 +97,7 @@ class ReadmeTourIT {
                 .doesNotContain("command not found")
                 .doesNotContain("\"reason\"");
         assertThat(count(seen, "README.md came back byte for byte")).as(seen).isEqualTo(2);
-        assertThat(count(seen, "\"stored_offset\":0")).as(seen).isEqualTo(2);
+        assertThat(count(seen, "\"stored_offset\":0")).as(seen).isEqualTo(3);
         assertThat(count(seen, "\"data\":{\"order\": 1039"))
                 .as("the order, once before and once after the kill")
                 .isEqualTo(2);
