@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http;
 
-import java.io.UncheckedIOException;
-import org.springframework.core.io.Resource;
-import org.springframework.util.DigestUtils;
 import io.keptlog.http.edge.Accept;
 import io.swagger.v3.oas.annotations.Hidden;
 import jakarta.servlet.http.HttpServletRequest;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.io.ClassPathResource;
+import org.springframework.core.io.Resource;
 import org.springframework.http.CacheControl;
 import org.springframework.http.HttpHeaders;
 import org.springframework.http.MediaType;
 import org.springframework.http.ResponseEntity;
+import org.springframework.util.DigestUtils;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.servlet.config.annotation.ResourceHandlerRegistry;
@@ -53,21 +53,25 @@ class ConsoleController {
 
         @Override
         public void addResourceHandlers(ResourceHandlerRegistry registry) {
-serve(registry, "/assets/uplot/**", UPLOT);
-serve(registry, "/assets/**", "classpath:/console/assets/");
-}
+            serve(registry, "/assets/uplot/**", UPLOT);
+            serve(registry, "/assets/**", "classpath:/console/assets/");
+        }
 
-/** Changes are found by content, because builds are reproducible and give all files the same time. */
-private static void serve(ResourceHandlerRegistry registry, String path, String location) {
-    registry.addResourceHandler(path).addResourceLocations(location).setCacheControl(CacheControl.noCache()).setUseLastModified(false).setEtagGenerator(ConsoleAssets::digest);
-}
+        /** Changes are found by content, because builds are reproducible and give all files the same time. */
+        private static void serve(ResourceHandlerRegistry registry, String path, String location) {
+            registry.addResourceHandler(path)
+                    .addResourceLocations(location)
+                    .setCacheControl(CacheControl.noCache())
+                    .setUseLastModified(false)
+                    .setEtagGenerator(ConsoleAssets::digest);
+        }
 
-private static String digest(Resource asset) {
-    try {
-        return DigestUtils.md5DigestAsHex(asset.getContentAsByteArray());
-    } catch (IOException e) {
-        throw new UncheckedIOException(e);
+        private static String digest(Resource asset) {
+            try {
+                return DigestUtils.md5DigestAsHex(asset.getContentAsByteArray());
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
     }
-}
-}
 }
