@@ -303,7 +303,8 @@ public final class Archiver implements Archive, AutoCloseable {
         return refused || isDiskNearlyFull() ? Long.MAX_VALUE : archivedEnd(partition.ref(), partition.incarnation());
     }
 
-    private boolean isDiskNearlyFull() {
+    @Override
+    public boolean isDiskNearlyFull() {
         try {
             return (double) source.files().usableBytes(source.dataDir()) < FREE_SHARE_MIN * (double) diskBytes;
         } catch (IOException e) {

@@ -25,5 +25,8 @@ public interface Archive {
     /** Retention may delete the messages before this offset: those that are archived, or all of them when the disk is nearly full. */
     long deletableEnd(PartitionSpec partition);
 
+    /** Whether the data directory's disk is so full that retention no longer waits. */
+    boolean isDiskNearlyFull();
+
     ArchiveStatus status();
 }

@@ -13,6 +13,7 @@ import io.keptlog.archive.format.DataObject;
 import io.keptlog.archive.format.Manifest;
 import io.keptlog.archive.restore.Restore;
 import io.keptlog.archive.restore.RestoreRequest;
+import io.keptlog.archive.store.ObjectStore;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.message.Slice.Gap;
@@ -24,6 +25,8 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -159,6 +162,89 @@ class HousekeepingTest {
         assertThat(machine.committer.damagedObjects()).isZero();
         assertThat(machine.committer.verify(Throttle.NONE)).isTrue();
         assertThat(Machine.restored(store)).isEqualTo(contents);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {DataObject.PREFIX, Commit.PREFIX})
+    void anObjectThatCannotBeReadIsDamage(String kind) throws IOException {
+        work();
+        work();
+        String key = store.keys(kind).getLast();
+        store.trouble = (request, done) -> {
+            if (request.equals("GET " + key)) {
+                throw new ObjectStore.UnreadableObjectException(key, "Input/output error", null);
+            }
+        };
+        assertThat(ArchiveCheck.run(store, Restore.Listener.NONE).findings())
+                .anyMatch(finding -> finding.contains(key + " cannot be read: Input/output error"));
+        assertThatThrownBy(() -> Machine.restored(store)).isInstanceOf(Restore.LossException.class);
+        assertThat(Machine.restored(store, new RestoreRequest(Machine.DATA, null, null, true, false))
+                        .messages())
+                .isEqualTo(moments.firstEntry().getValue().messages());
+
+        assertThat(machine.committer.verify(Throttle.NONE)).isFalse();
+        assertThat(machine.committer.damagedObjects()).isOne();
+        machine.committer.repackAll();
+        machine.commit();
+        assertThat(machine.committer.verify(Throttle.NONE)).isTrue();
+        assertThat(Machine.restored(store)).isEqualTo(moments.lastEntry().getValue());
+    }
+
+    @Test
+    void aStoreThatCannotBeReadForAWhileIsNotDamage() throws IOException {
+        work();
+        var failuresLeft = new AtomicInteger();
+        var armed = new AtomicBoolean();
+        store.trouble = (request, done) -> {
+            armed.compareAndSet(false, request.startsWith("GET " + DataObject.PREFIX));
+            if (armed.get() && failuresLeft.getAndDecrement() > 0) {
+                throw new ObjectStore.UnreadableObjectException(request, "Input/output error", null);
+            }
+        };
+        var acceptingLoss = new RestoreRequest(Machine.DATA, null, null, true, false);
+        failuresLeft.set(1_000);
+        assertThatThrownBy(() -> Machine.restored(store, acceptingLoss)).hasMessageContaining("Input/output error");
+
+        armed.set(false);
+        failuresLeft.set(1);
+        assertThat(Machine.restored(store, acceptingLoss))
+                .isEqualTo(moments.lastEntry().getValue());
+    }
+
+    @Test
+    void aVerificationThatOutlastsItsLineageChangesNothing() throws IOException {
+        work();
+        var once = new AtomicBoolean();
+        boolean intact = machine.committer.verify(bytes -> {
+            if (!once.getAndSet(true)) {
+                machine.committer.close();
+                work();
+                work();
+            }
+        });
+        machine.restart();
+        work();
+        assertThat(intact).isFalse();
+        assertThat(Machine.restored(store)).isEqualTo(moments.lastEntry().getValue());
+    }
+
+    @Test
+    void aCleanUpThatOutlastsItsLineageDeletesNoMore() throws IOException {
+        for (int round = 0; round < 16; round++) {
+            work();
+        }
+        assertThatThrownBy(() -> machine.committer.clean(bytes -> machine.committer.close()))
+                .hasMessageContaining("closed");
+        assertThat(store.keys(Commit.PREFIX)).hasSize(16);
+    }
+
+    @Test
+    void commitsFromANumberOnAreFoundWithoutTheEarlierOnes() throws IOException {
+        work();
+        work();
+        work();
+        assertThat(new Commits(store).spanFrom(2)).isEqualTo(new Commits.Span(2, 3));
+        assertThat(new Commits(store).spanFrom(4)).isEqualTo(new Commits.Span(0, 0));
     }
 
     @Test

@@ -45,7 +45,10 @@ final class Machine implements AutoCloseable {
     private static final int OBJECT_BYTES = 32 << 10;
 
     final Random random = new Random(1);
-    final AtomicReference<Instant> now = new AtomicReference<>(Instant.parse("2027-01-01T00:00:00Z"));
+
+    /** Begins years ago, because a restore distrusts commits that are dated in its future. */
+    final AtomicReference<Instant> now = new AtomicReference<>(Instant.parse("2021-01-01T00:00:00Z"));
+
     final InstantSource clock = now::get;
     final ObjectStore store;
     SimulatedFiles files;

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.archive.commit;
 
+import com.google.common.collect.Comparators;
 import io.keptlog.archive.format.Commit;
 import io.keptlog.archive.format.Commits;
 import io.keptlog.archive.format.DataObject;
+import io.keptlog.archive.format.Timeline;
 import io.keptlog.archive.store.ObjectStore;
 import java.io.IOException;
 import java.time.Duration;
@@ -16,32 +18,66 @@ import java.util.Set;
 /**
  * Deletes what no commit within the time to keep needs. The newest state is never deleted, however old it is. Commits go first, oldest first, and
  * then objects, so a crash leaves only garbage, which the next run finds.
+ *
+ * <p>A clock that jumps ahead makes every commit look old, and cannot be told from a server that was stopped for that long. So the longest recent
+ * pause does not count towards the age of a commit. By the time it is no longer recent, all commits before it are old by any clock.
  */
-final class Cleaner {
-    /** So that a restore of the oldest moment has time to finish. */
-    private static final Duration GRACE = Duration.ofDays(1);
-
+public final class Cleaner {
+    private static final Duration GRACE_MIN = Duration.ofHours(1);
+    private static final Duration GRACE_MAX = Duration.ofDays(1);
     private static final int KEYS_IN_MEMORY_MAX = 50_000;
 
     private final ObjectStore store;
     private final Commits commits;
+    private final Lineage lineage;
     private final Throttle throttle;
 
-    Cleaner(ObjectStore store, Throttle throttle) {
+    /** @param problems what is wrong with the clock, one sentence each */
+    public record Result(long deletedObjects, List<String> problems) {
+        static final Result NOTHING = new Result(0, List.of());
+    }
+
+    Cleaner(ObjectStore store, Lineage lineage, Throttle throttle) {
         this.store = store;
         this.commits = new Commits(store);
+        this.lineage = lineage;
         this.throttle = throttle;
     }
 
-    /** @return the number of objects that were deleted */
-    long clean(Lineage lineage, Instant now, Duration keep) throws IOException {
+    /** How long an expired moment stays, so that its restore has time to finish. It shrinks with {@code keep}, which is how a full archive is freed. */
+    public static Duration grace(Duration keep) {
+        return Comparators.max(GRACE_MIN, Comparators.min(keep, GRACE_MAX));
+    }
+
+    /** @param steadySince the clock is known not to have jumped since then */
+    Result clean(Instant now, Instant steadySince, Duration keep) throws IOException {
         Commits.Span span = commits.span();
-        Instant cutoff = now.minus(keep).minus(GRACE);
-        Commit.Header then = lineage.owns(span) ? commits.at(span, cutoff) : null;
-        if (then == null || then.base() < span.oldest() || !isAllOlder(span, then, cutoff)) {
-            return 0;
+        if (!lineage.owns(span)) {
+            return Result.NOTHING;
         }
-        long floor = then.base();
+        Duration age = keep.plus(grace(keep));
+        Timeline timeline = Timeline.read(commits, span, now);
+        Timeline.Pause pause = timeline.longestPause(now.minus(age), steadySince);
+        Timeline.Run future = timeline.future();
+        List<String> problems = new ArrayList<>();
+        if (pause != null && pause.length().compareTo(age) > 0) {
+            problems.add("The archive has no commit between " + pause.from() + " and " + pause.to()
+                    + ". In case the clock has jumped ahead, the clean-up does not count that time until "
+                    + pause.to().plus(age) + ".");
+        }
+        if (future != null) {
+            problems.add("Commits from " + future.first() + " to " + future.last() + " are dated in the future, up to "
+                    + future.to() + ": the clock is behind, or was ahead. They expire with the commits after them."
+                    + " To restore one, use --commit instead of --until.");
+        }
+        long expired = timeline.at(now.minus(age).minus(pause == null ? Duration.ZERO : pause.length()))
+                .certain();
+        long floor = expired == 0 ? 0 : commits.read(expired).header().base();
+        return new Result(floor < span.oldest() ? 0 : deleteBelow(floor, span), problems);
+    }
+
+    /** @return the number of objects that were deleted */
+    private long deleteBelow(long floor, Commits.Span span) throws IOException {
         Set<String> needed = needed(floor, span.newest());
         for (long number = span.oldest(); number < floor; number++) {
             delete(Commit.key(number));
@@ -66,18 +102,6 @@ final class Cleaner {
         return deleted;
     }
 
-    /** A clock that was far behind for a while must not take the younger commits before that with it. Looks at the last commit of each manifest. */
-    private boolean isAllOlder(Commits.Span span, Commit.Header from, Instant cutoff) throws IOException {
-        for (Commits.Stored one = commits.readableUpTo(span.oldest(), from.base() - 1);
-                one != null;
-                one = commits.readableUpTo(span.oldest(), one.header().base() - 1)) {
-            if (one.header().timeMillis() > cutoff.toEpochMilli()) {
-                return false;
-            }
-        }
-        return true;
-    }
-
     /** The objects of a full manifest, and those that a later take-over has brought back from an earlier moment. */
     private Set<String> needed(long floor, long newest) throws IOException {
         Set<String> needed = new HashSet<>();
@@ -93,6 +117,7 @@ final class Cleaner {
 
     private void delete(String key) throws IOException {
         throttle.before(0);
+        lineage.requireOpen();
         store.delete(key);
     }
 }

@@ -15,6 +15,7 @@ import io.keptlog.storage.log.LogFiles;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -63,6 +64,7 @@ public final class Committer implements Closeable {
     private final Settings settings;
     private final Throttle throttle;
     private final InstantSource clock;
+    private final Instant created;
 
     /** Keys of objects and commits that the newest state needs, and that were found damaged. */
     private final Set<String> damaged = ConcurrentHashMap.newKeySet();
@@ -82,6 +84,7 @@ public final class Committer implements Closeable {
         this.settings = settings;
         this.throttle = throttle;
         this.clock = clock;
+        this.created = clock.instant();
     }
 
     private Session open() throws IOException {
@@ -90,13 +93,6 @@ public final class Committer implements Closeable {
             return open;
         }
         Lineage lineage = Lineage.open(store, source.files(), source.dataDir());
-        unfenced = !lineage.isConditional();
-        if (unfenced && !settings.singleWriter) {
-            lineage.close();
-            throw new IOException(
-                    "The store does not keep conditional writes, so it cannot stop a second server from spoiling the archive."
-                            + " If only one ever writes there, set keptlog.archive.single-writer=true (for a backup: --single-writer).");
-        }
         Manifest committed = manifest(lineage);
         var draft = new Draft(committed, store, throttle, lineage::nextNumber);
         var builder = new ObjectBuilder(source, settings.objectBytes);
@@ -140,6 +136,7 @@ public final class Committer implements Closeable {
         List<String> incomplete = new ArrayList<>(moment.incomplete());
         List<LogFiles> logs = open.reconciler.reconcile(moment, open.lineage.head(), incomplete);
         publish(open);
+        requireFence(open);
         open.uploader.upload(logs, moment.millis(), incomplete);
 
         Manifest before = manifest(open.lineage);
@@ -167,6 +164,16 @@ public final class Committer implements Closeable {
             confirm(open);
         }
         publish(open);
+    }
+
+    private void requireFence(Session open) throws IOException {
+        unfenced = !open.lineage.isConditional();
+        if (unfenced && !settings.singleWriter) {
+            close();
+            throw new IOException(
+                    "The store does not keep conditional writes (in a directory: hard links), so it cannot stop a second server from spoiling the archive."
+                            + " If only one ever writes there, set keptlog.archive.single-writer=true (for a backup: --single-writer).");
+        }
     }
 
     private static boolean differ(Manifest before, Manifest after) {
@@ -242,16 +249,31 @@ public final class Committer implements Closeable {
         return any;
     }
 
-    /** @return the number of objects that were deleted */
+    /**
+     * For a run that is too short to meet a jump of the clock.
+     *
+     * @return the number of objects that were deleted
+     */
     public long clean(Throttle pace) throws IOException {
+        return clean(pace, clock.instant(), created).deletedObjects();
+    }
+
+    /**
+     * Needs no successful commit, only an attempt that has found the archive to be this data directory's.
+     *
+     * @param steadySince the clock is known not to have jumped since then
+     */
+    public Cleaner.Result clean(Throttle pace, Instant now, Instant steadySince) throws IOException {
         Session open = session;
-        return open == null ? 0 : new Cleaner(store, pace).clean(open.lineage, clock.instant(), settings.keep);
+        return open == null || confirmed == null
+                ? Cleaner.Result.NOTHING
+                : new Cleaner(store, open.lineage, pace).clean(now, steadySince, settings.keep);
     }
 
     /**
      * Reads back everything that the newest state needs. What is missing or damaged is uploaded again by the next repacking and commit.
      *
-     * @return whether all was intact
+     * @return whether all was intact; false also when the archive was closed or read again meanwhile
      */
     public boolean verify(Throttle pace) throws IOException {
         Session open = session;
@@ -275,10 +297,7 @@ public final class Committer implements Closeable {
                 intact &= manifest(open.lineage).objects().noneMatch(object::equals) || noteDamage(object.key(), e);
             }
         }
-        if (intact) {
-            open.lineage.noteVerified(clock.millis());
-        }
-        return intact;
+        return intact && open.lineage.noteVerified(clock.millis());
     }
 
     /** @return false */

@@ -38,7 +38,6 @@ final class Lineage implements Closeable {
     private final ArchiveMarker marker;
     private final LineageFile file;
     private final Closeable lock;
-    private final CommitSender sender;
     private final String id;
 
     private volatile LineageFile.@Nullable Content noted;
@@ -46,6 +45,10 @@ final class Lineage implements Closeable {
     /** Null when the archive has no commit to build on. */
     private volatile Commits.@Nullable State head;
 
+    /** Another lineage may then be using the file, so a thread that still has this one must change nothing. */
+    private volatile boolean closed;
+
+    private @Nullable CommitSender sender;
     private long next = 1;
     private @Nullable Unconfirmed unconfirmed;
 
@@ -83,7 +86,6 @@ final class Lineage implements Closeable {
         }
         this.noted = content;
         this.id = content == null ? ArchiveMarker.randomId() : content.lineage();
-        this.sender = CommitSender.probe(store, marker);
     }
 
     private void findHead(LineageFile.Content own) throws IOException {
@@ -123,8 +125,16 @@ final class Lineage implements Closeable {
                         : "Another data directory has taken the archive over (commit " + number + ").");
     }
 
-    boolean isConditional() {
-        return sender.isConditional();
+    boolean isConditional() throws IOException {
+        return sender().isConditional();
+    }
+
+    /** The probe writes, so it is not a part of opening: a full store has to be opened before it can be cleaned up. */
+    private CommitSender sender() throws IOException {
+        if (sender == null) {
+            sender = CommitSender.probe(store, marker);
+        }
+        return sender;
     }
 
     Commits.@Nullable State head() {
@@ -173,7 +183,10 @@ final class Lineage implements Closeable {
         long time = manifest.summary().momentMillis();
         String previous = before == null ? "" : before.hash();
         long start = before == null ? next : before.header().lineageStart();
-        Commit commit = before == null || full || isOld(before.header(), time)
+        Commit commit = before == null
+                        || full
+                        || isOld(before.header(), time)
+                        || time < before.header().timeMillis()
                 ? new Commit(
                         new Commit.Header(next, previous, time, next, time, id, start),
                         ManifestChange.between(Manifest.EMPTY, manifest))
@@ -199,12 +212,18 @@ final class Lineage implements Closeable {
                 id, next, hash, before != null && before.sent() == next ? before.hash() : hash, verifiedMillis()));
     }
 
-    synchronized void noteVerified(long millis) throws IOException {
+    /** @return false when this lineage is closed, and nothing was noted */
+    synchronized boolean noteVerified(long millis) throws IOException {
+        if (closed) {
+            return false;
+        }
         LineageFile.Content before = Objects.requireNonNull(noted);
         note(new LineageFile.Content(id, before.sent(), before.hash(), before.earlierHash(), millis));
+        return true;
     }
 
     private void note(LineageFile.Content content) throws IOException {
+        requireOpen();
         try {
             file.write(content);
         } catch (IOException e) {
@@ -228,7 +247,7 @@ final class Lineage implements Closeable {
         if (commit == null) {
             return true;
         }
-        byte[] stored = sender.send(next, commit.bytes);
+        byte[] stored = sender().send(next, commit.bytes);
         if (!Arrays.equals(stored, commit.bytes)) {
             if (Objects.requireNonNull(noted).isOwn(Commit.hash(stored))) {
                 return false;
@@ -243,8 +262,15 @@ final class Lineage implements Closeable {
         return true;
     }
 
+    void requireOpen() throws IOException {
+        if (closed) {
+            throw new IOException("The archive was closed in the meantime.");
+        }
+    }
+
     @Override
-    public void close() throws IOException {
+    public synchronized void close() throws IOException {
+        closed = true;
         lock.close();
     }
 }

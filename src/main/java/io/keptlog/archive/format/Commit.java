@@ -10,6 +10,7 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
+import java.time.Instant;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.regex.Pattern;
@@ -63,6 +64,10 @@ public record Commit(Header header, ManifestChange change) {
             if (base < 1 || base > number || lineageStart < 1 || lineageStart > number) {
                 throw new IllegalArgumentException("its numbers are impossible");
             }
+        }
+
+        public Instant time() {
+            return Instant.ofEpochMilli(timeMillis);
         }
 
         public boolean hasFullManifest() {

@@ -3,8 +3,8 @@ package io.keptlog.archive.format;
 
 import io.keptlog.archive.store.ObjectStore;
 import java.io.IOException;
-import java.time.Instant;
 import java.util.LongSummaryStatistics;
+import java.util.function.Predicate;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
@@ -32,28 +32,42 @@ public final class Commits {
     /** The numbers of the commits that exist; both 0 when there is none. */
     public record Span(long oldest, long newest) {}
 
-    /** A listing may be out of date, so it is only where the search for the newest commit begins. */
     public Span span() throws IOException {
+        return spanFrom(1);
+    }
+
+    /** Those from this number on, which is at least 1. A listing may be out of date, so it is only where the search for the newest commit begins. */
+    public Span spanFrom(long number) throws IOException {
         var listed = new LongSummaryStatistics();
-        store.list(Commit.PREFIX, key -> {
-            if (Commit.number(key) > 0) {
+        Predicate<String> visitor = key -> {
+            if (Commit.number(key) >= number) {
                 listed.accept(Commit.number(key));
             }
             return true;
-        });
-        long newest = Math.max(0, listed.getMax());
+        };
+        if (number > 1) {
+            store.listAfter(Commit.PREFIX, Commit.key(number - 1), visitor);
+        } else {
+            store.list(Commit.PREFIX, visitor);
+        }
+        long newest = Math.max(number - 1, listed.getMax());
         while (exists(newest + 1)) {
             newest++;
         }
-        return new Span(listed.getCount() > 0 ? listed.getMin() : Math.min(1, newest), newest);
+        return newest < number ? new Span(0, 0) : new Span(listed.getCount() > 0 ? listed.getMin() : number, newest);
     }
 
+    /** Also if it is damaged. */
     public boolean exists(long number) throws IOException {
-        return store.get(Commit.key(number)) != null;
+        try {
+            return StoredObjects.fetch(store, Commit.key(number)) != null;
+        } catch (DamagedArchiveException unreadable) {
+            return true;
+        }
     }
 
     public Stored read(long number) throws IOException {
-        byte[] bytes = store.get(Commit.key(number));
+        byte[] bytes = StoredObjects.fetch(store, Commit.key(number));
         if (bytes == null) {
             throw new DamagedArchiveException("Commit " + number + " is missing.");
         }
@@ -132,26 +146,5 @@ public final class Commits {
         } catch (DamagedArchiveException e) {
             return null;
         }
-    }
-
-    /**
-     * The intact commit that was the newest at that time. If the server's clock was set back, there may be several, and this is one of them.
-     *
-     * @return null when all are later
-     */
-    public Commit.@Nullable Header at(Span span, Instant time) throws IOException {
-        Commit.Header found = null;
-        for (long low = span.oldest, high = span.newest; low <= high && high > 0; ) {
-            long middle = (low + high) >>> 1;
-            Stored stored = readableUpTo(low, middle);
-            if (stored != null
-                    && Instant.ofEpochMilli(stored.header().timeMillis()).isAfter(time)) {
-                high = stored.header().number() - 1;
-            } else {
-                found = stored == null ? found : stored.header();
-                low = middle + 1;
-            }
-        }
-        return found;
     }
 }

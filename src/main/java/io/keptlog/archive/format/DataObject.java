@@ -63,7 +63,7 @@ public record DataObject(String key, int sizeBytes, int checksum) {
 
     /** Fetches the object and checks it before the visitor sees any of it. */
     public void read(ObjectStore store, PieceVisitor visitor) throws IOException {
-        byte[] content = store.get(key);
+        byte[] content = StoredObjects.fetch(store, key);
         if (content == null) {
             throw new DamagedArchiveException("The object " + key + " is missing.");
         }

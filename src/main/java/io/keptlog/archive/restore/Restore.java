@@ -5,11 +5,11 @@ import io.keptlog.archive.commit.Source;
 import io.keptlog.archive.commit.TakeOver;
 import io.keptlog.archive.format.ArchiveMarker;
 import io.keptlog.archive.format.ArchivedLog;
-import io.keptlog.archive.format.Commit;
 import io.keptlog.archive.format.Commits;
 import io.keptlog.archive.format.DamagedArchiveException;
 import io.keptlog.archive.format.LineageFile;
 import io.keptlog.archive.format.Manifest;
+import io.keptlog.archive.format.Timeline;
 import io.keptlog.archive.store.ObjectStore;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
@@ -157,19 +157,7 @@ public final class Restore {
         if (span.newest() == 0) {
             throw new IOException("The archive has no commit yet: no first upload has been completed.");
         }
-        long number = span.newest();
-        if (request.until() != null) {
-            Commit.Header then = commits.at(span, request.until());
-            if (then == null) {
-                throw new IOException("The archive has no moment at or before " + request.until()
-                        + ". 'keptlog archive list' shows those that it has.");
-            }
-            number = then.number();
-            // A commit that cannot be read has no time, so it may be the one that was asked for.
-            if (number < span.newest() && commits.readIfIntact(number + 1) == null) {
-                number++;
-            }
-        }
+        long number = request.until() == null ? span.newest() : lastUpTo(span, request.until());
         try {
             return commits.state(number);
         } catch (DamagedArchiveException e) {
@@ -184,6 +172,27 @@ public final class Restore {
             missing.add(e.getMessage() + " The restore went back to the last intact commit before it.");
             return earlier;
         }
+    }
+
+    private long lastUpTo(Commits.Span span, Instant until) throws IOException {
+        Timeline.Position then = Timeline.read(commits, span, clock.instant()).at(until);
+        if (then.possible() == 0) {
+            throw new IOException("The archive has no moment at or before " + until
+                    + ". 'keptlog archive list' shows those that it has.");
+        }
+        if (then.certain() != then.possible()) {
+            throw new IOException("A clock was wrong, so the archive cannot tell which commit was the newest at "
+                    + until + ". It may be " + (then.certain() == 0 ? "none" : dated(then.certain())) + ", or "
+                    + dated(then.possible()) + ", or one between them. Check this machine's clock. Then choose with"
+                    + " --commit NUMBER from 'keptlog archive list --all', or leave out --until to get the newest.");
+        }
+        // A commit that cannot be read has no time, so it may be the one that was asked for.
+        boolean nextIsDamaged = then.certain() < span.newest() && commits.readIfIntact(then.certain() + 1) == null;
+        return then.certain() + (nextIsDamaged ? 1 : 0);
+    }
+
+    private String dated(long number) throws IOException {
+        return "commit " + number + " (dated " + commits.read(number).header().time() + ")";
     }
 
     private static Instant moment(Commits.State state) {

@@ -20,7 +20,10 @@ public interface ObjectStore extends Closeable {
     /** Makes the place ready for keys that begin with these prefixes, each of which ends with a slash. */
     default void prepare(List<String> prefixes) throws IOException {}
 
-    /** @return null when there is no such object */
+    /**
+     * @return null when there is no such object
+     * @throws UnreadableObjectException it exists, but its bytes cannot be had
+     */
     byte @Nullable [] get(String key) throws IOException;
 
     /** Stores the remaining bytes of a heap buffer, which stays unchanged. */
@@ -44,6 +47,11 @@ public interface ObjectStore extends Closeable {
      */
     void list(String prefix, Predicate<String> visitor) throws IOException;
 
+    /** As {@link #list}, but only the keys that sort after this one. */
+    default void listAfter(String prefix, String afterKey, Predicate<String> visitor) throws IOException {
+        list(prefix, key -> key.compareTo(afterKey) <= 0 || visitor.test(key));
+    }
+
     /** How many calls at the same time pay off. */
     default int parallelism() {
         return 1;
@@ -56,6 +64,20 @@ public interface ObjectStore extends Closeable {
 
     @Override
     default void close() {}
+
+    /** For example a bad sector, or an object that was moved to cold storage. A missing permission is an ordinary failure. */
+    final class UnreadableObjectException extends IOException {
+        private final String reason;
+
+        public UnreadableObjectException(String key, String reason, @Nullable Throwable cause) {
+            super("The archive cannot read " + key + ": " + reason, cause);
+            this.reason = reason;
+        }
+
+        public String reason() {
+            return reason;
+        }
+    }
 
     /** Nothing was stored. */
     final class ConditionRefusedException extends IOException {

@@ -179,9 +179,18 @@ final class S3Store implements ObjectStore {
 
     @Override
     public void list(String prefix, Predicate<String> visitor) throws IOException {
+        list(prefix, null, visitor);
+    }
+
+    @Override
+    public void listAfter(String prefix, String afterKey, Predicate<String> visitor) throws IOException {
+        list(prefix, root + afterKey, key -> key.compareTo(afterKey) <= 0 || visitor.test(key));
+    }
+
+    private void list(String prefix, @Nullable String startAfter, Predicate<String> visitor) throws IOException {
         try {
-            for (ListObjectsV2Response page :
-                    client.listObjectsV2Paginator(list -> list.bucket(bucket).prefix(root + prefix))) {
+            for (ListObjectsV2Response page : client.listObjectsV2Paginator(
+                    list -> list.bucket(bucket).prefix(root + prefix).startAfter(startAfter))) {
                 for (S3Object object : page.contents()) {
                     // Consoles create an object for each "folder".
                     if (!object.key().endsWith("/")

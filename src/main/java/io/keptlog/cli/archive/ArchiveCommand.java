@@ -5,6 +5,7 @@ import io.keptlog.archive.ArchiveCheck;
 import io.keptlog.archive.format.ArchiveMarker;
 import io.keptlog.archive.format.Commits;
 import io.keptlog.archive.format.Parallel;
+import io.keptlog.archive.format.Timeline;
 import io.keptlog.archive.store.ArchiveUrl;
 import io.keptlog.archive.store.ObjectStore;
 import io.keptlog.cli.terminal.Output;
@@ -97,10 +98,10 @@ public final class ArchiveCommand {
                     .map(i -> span.oldest() + i * (count - 1) / Math.max(1, shown - 1))
                     .boxed()
                     .toList();
-            List<Moment> moments =
+            List<Moment> moments = notingWrongClocks(
                     Parallel.map(numbers, store.parallelism(), number -> moment(commits, span, number)).stream()
                             .flatMap(Optional::stream)
-                            .toList();
+                            .toList());
             String text = TABLE.text(
                     moments, moment -> List.of(Long.toString(moment.commit), moment.time.toString(), moment.note));
             output.print(
@@ -110,6 +111,28 @@ public final class ArchiveCommand {
                             : text + "\n" + Output.count(count, "commit")
                                     + ". 'keptlog restore --until TIME' takes the newest at or before that time.");
             return 0;
+        }
+
+        private static List<Moment> notingWrongClocks(List<Moment> moments) {
+            Instant now = Instant.now();
+            Instant latest = Instant.MIN;
+            List<Moment> noted = new ArrayList<>();
+            for (Moment moment : moments) {
+                boolean future = Timeline.isInFuture(moment.time, now);
+                if (future || moment.time.isBefore(latest)) {
+                    String doubt = future ? "dated in the future" : "dated before an earlier commit";
+                    noted.add(new Moment(
+                            moment.commit, moment.time, moment.note.isEmpty() ? doubt : moment.note + "; " + doubt));
+                } else {
+                    noted.add(moment);
+                    latest = moment.time;
+                }
+            }
+            if (!noted.equals(moments)) {
+                Output.warn(
+                        "a clock is or was wrong. The numbers give the true order, and 'keptlog restore --commit NUMBER' chooses by them.");
+            }
+            return noted;
         }
 
         private static Optional<Moment> moment(Commits commits, Commits.Span span, long number) throws IOException {
@@ -123,8 +146,7 @@ public final class ArchiveCommand {
             String note = stored.header().lineageStart() == number && number > 1
                     ? "taken over or begun anew"
                     : stored.commit().change().summary().incomplete().isEmpty() ? "" : "a partition is incomplete";
-            return Optional.of(
-                    new Moment(number, Instant.ofEpochMilli(stored.header().timeMillis()), note));
+            return Optional.of(new Moment(number, stored.header().time(), note));
         }
     }
 

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.format;
+
+import io.keptlog.archive.store.ObjectStore;
+import java.io.IOException;
+import org.jspecify.annotations.Nullable;
+
+/** Tells an object that cannot be read, which is damage, from a store that cannot be read, which is an outage. */
+final class StoredObjects {
+    private StoredObjects() {}
+
+    /**
+     * @return null when there is no such object
+     * @throws DamagedArchiveException it has failed twice, and the store returned the marker in between
+     */
+    static byte @Nullable [] fetch(ObjectStore store, String key) throws IOException {
+        try {
+            return store.get(key);
+        } catch (ObjectStore.UnreadableObjectException first) {
+            var unused = ArchiveMarker.read(store);
+        }
+        try {
+            return store.get(key);
+        } catch (ObjectStore.UnreadableObjectException e) {
+            throw new DamagedArchiveException("The object " + key + " cannot be read: " + e.reason() + ".", e);
+        }
+    }
+}
