@@ -82,5 +82,7 @@ class ClientAdminTest extends ClientFixture {
             assertThatThrownBy(() -> KeptlogClient.builder().urls(url)).hasMessageNotContaining("secret");
         }
         assertThatThrownBy(() -> KeptlogClient.builder().urls("host:3000")).hasMessageContaining("http://host:3000");
+        assertThatThrownBy(() -> KeptlogClient.builder().urls("http://shop_keptlog_1:3000"))
+                .hasMessageContaining("name contains '_'");
     }
 }

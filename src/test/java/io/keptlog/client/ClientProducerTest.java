@@ -9,6 +9,7 @@ import io.keptlog.domain.ConsumerKey;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -320,6 +321,69 @@ class ClientProducerTest extends ClientFixture {
         assertFails(underWay, SendException.Outcome.UNKNOWN, "closed");
         assertFails(waiting, SendException.Outcome.NOT_STORED, "closed");
         assertFails(send(producer, "d"), SendException.Outcome.NOT_STORED, "closed");
+    }
+
+    @Test
+    @SuppressWarnings("FutureReturnValueIgnored") // Those messages only fill the producer.
+    void stalledPartitionsTakeNeitherAllThreadsNorTheWholeBuffer() {
+        int stalled = 20;
+        direct.admin().createTopic(stream, "wide", stalled, Map.of());
+        IntStream.range(0, stalled).forEach(i -> proxy.next("/wide" + BATCH, proxy.holdUntil(release, proxy::pass)));
+        try (KeptlogClient patient =
+                asRoot(proxy.url()).requestTimeout(Duration.ofMinutes(2)).build()) {
+            Producer producer = patient.newProducer()
+                    .bufferBytes(100_000)
+                    .maxBlock(Duration.ofSeconds(2))
+                    .build();
+            try {
+                until(() -> !send(producer, "first").isCompletedExceptionally());
+                IntStream.range(0, stalled)
+                        .forEach(i ->
+                                producer.send(stream, "wide", Message.text("x").withPartition(i)));
+                CompletableFuture<Receipt> last;
+                do {
+                    last = producer.send(stream, "wide", Message.text("x").withPartition(0));
+                } while (!last.isDone());
+                assertFails(last, SendException.Outcome.NOT_STORED, "buffer_full");
+
+                assertThat(send(producer, "healthy")).succeedsWithin(PATIENCE);
+            } finally {
+                release.countDown();
+            }
+        }
+    }
+
+    @Test
+    @SuppressWarnings("FutureReturnValueIgnored") // The topic shows what became of them.
+    void aMessageWithAnIdempotencyKeyIsStoredOnceByAnyProducerAlsoAfterPartitionsWereAdded() {
+        Producer producer = client.newProducer().build();
+        sendHeld(producer);
+        List<Message> once = IntStream.range(0, 4)
+                .mapToObj(i -> Message.text("once" + i).withIdempotencyKey(" \"" + i + "\""))
+                .toList();
+        send(producer, "before");
+        once.forEach(message -> producer.send(stream, TOPIC, message));
+        send(producer, "after");
+        release.countDown();
+        producer.flush();
+        direct.admin().addPartitions(stream, TOPIC, 3);
+
+        Producer other = direct.newProducer().build();
+        assertThat(once)
+                .map(message -> other.send(stream, TOPIC, message).join())
+                .map(receipt -> receipt.partition() + "/" + receipt.offset())
+                .containsExactly("0/2", "0/3", "0/4", "0/5");
+        Message different =
+                Message.text("other").withIdempotencyKey(once.getFirst().idempotencyKey());
+        assertFails(other.send(stream, TOPIC, different), SendException.Outcome.NOT_STORED, "idempotency_key_reused");
+        assertThat(texts(stored())).containsExactly("first", "before", "once0", "once1", "once2", "once3", "after");
+    }
+
+    @Test
+    void aServerWithoutAnArchiveRefusesWhatMustBeArchived() {
+        Producer producer = client.newProducer().durability(Durability.ARCHIVED).build();
+        assertThatThrownBy(send(producer, "a")::join).hasMessageContaining("archive");
+        assertThat(stored()).isEmpty();
     }
 
     @Test

@@ -6,10 +6,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -229,6 +232,123 @@ class ClientWorkerTest extends ClientFixture {
                         .path("retrying")
                         .asInt())
                 .isOne();
+    }
+
+    private List<String> reasons() throws IOException, InterruptedException {
+        return call("GET", "~/consumer-groups/" + GROUP, "")
+                .path("blocked_messages")
+                .findValuesAsString("reason");
+    }
+
+    /** As a handler with a transaction: a call that throws has done nothing. */
+    @Test
+    void aBatchThatNamesItsBadEventLosesNoOtherAndCountsOnlyThatOne() throws Exception {
+        store("a", "b", "bad", "c");
+        worker().startBatch(events -> {
+            int bad = texts(events).indexOf("bad");
+            if (bad >= 0) {
+                throw new BatchFailedException(events.get(bad), new RejectException("no such customer"));
+            }
+            seen.add(texts(events) + "/" + events.getLast().deliveryCount());
+        });
+        until(() -> seen.size() == 2);
+        assertThat(seen).containsExactly("[a, b]/1", "[c]/1");
+        assertThat(reasons()).containsExactly("no such customer");
+    }
+
+    @Test
+    void aBatchThatNamesNoEventIsSearchedForItAndTheReasonBeginsWithTheRootCause() throws Exception {
+        client.admin().createGroup(stream, TOPIC, GROUP, Map.of("max_deliveries", "1"));
+        store("a", "bad", "b", "c");
+        worker().startBatch(events -> {
+            if (texts(events).contains("bad")) {
+                throw new IllegalStateException("x".repeat(300), new RuntimeException(new IOException("disk full")));
+            }
+            events.forEach(this::see);
+        });
+        until(() -> seen.size() == 3);
+        assertThat(seen).containsExactly("a/1", "b/1", "c/1");
+        assertThat(reasons())
+                .singleElement()
+                .asString()
+                .startsWith("java.io.IOException: disk full (in java.lang.IllegalStateException: x");
+    }
+
+    @Test
+    void aReturnWithADelayIsNotCountedAndLetsOthersGoFirst() {
+        store("away", "b");
+        worker().start(event -> {
+            see(event);
+            if (seen.size() == 1) {
+                throw new ReturnException("away", Duration.ofSeconds(3));
+            }
+        });
+        awaitFinished();
+        assertThat(seen).containsExactly("away/1", "b/1", "away/1");
+    }
+
+    @Test
+    void aPausedWorkerGivesItsEventsBackAndGoesOnWhenResumed() {
+        store("a", "b");
+        var virtual = new CopyOnWriteArrayList<Boolean>();
+        Worker worker = worker().maxMessages(2)
+                .threadFactory(Thread.ofVirtual().factory())
+                .start(event -> {
+                    virtual.add(Thread.currentThread().isVirtual());
+                    seeAndWait(event);
+                });
+        until(() -> seen.size() == 1);
+        worker.pause();
+        release.countDown();
+        until(() -> proxy.count("/release") == 1);
+        Worker other = direct.newWorker(stream, TOPIC, GROUP).start(event -> seen.add("other " + event.text()));
+        awaitFinished();
+        other.close();
+        store("c");
+        assertThat(worker.isPaused()).isTrue();
+        assertThat(seen).containsExactly("a/1", "other b");
+
+        worker.resume();
+        until(() -> seen.contains("c/1"));
+        assertThat(virtual).containsOnly(true);
+        worker.pause();
+        worker.stop();
+        worker.termination().join();
+    }
+
+    @Test
+    void aGroupSaysThatItHasPausedItself() {
+        Map<String, String> options = Map.of("pause_after", "1", "on_dead_letter", "skip");
+        assertThat(client.admin().createGroup(stream, TOPIC, GROUP, options).isPaused())
+                .isFalse();
+        store("a");
+        worker().start(event -> {
+            throw new RejectException("broken");
+        });
+        until(() -> group().isPaused());
+        assertThat(group().pauseReason()).isNotBlank();
+    }
+
+    /** The first extensions hang for a third of a lease, as those of a stalled partition do. */
+    @Test
+    void extensionsThatHangDelayNoOthers() {
+        int jobs = 24;
+        store(IntStream.range(0, jobs).mapToObj(i -> Message.text("j" + i)).toList());
+        var underWay = new AtomicInteger();
+        var most = new AtomicInteger();
+        FaultyProxy.Fault hang = (exchange, body) -> {
+            most.accumulateAndGet(underWay.incrementAndGet(), Math::max);
+            // Longer than the client waits, so that two rounds of eight threads can overlap, but not three.
+            var unused = release.await(3, TimeUnit.SECONDS);
+            underWay.decrementAndGet();
+        };
+        proxy.next("/extend", Collections.nCopies(100 * jobs, hang).toArray(FaultyProxy.Fault[]::new));
+        worker().concurrency(jobs).lease(Duration.ofSeconds(9)).start(this::seeAndWait);
+        try {
+            until(() -> most.get() > 16);
+        } finally {
+            release.countDown();
+        }
     }
 
     @Test

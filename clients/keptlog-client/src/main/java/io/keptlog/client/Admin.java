@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import io.keptlog.client.internal.JobCalls;
 import io.keptlog.client.internal.Request;
+import io.keptlog.client.internal.Retry;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.net.HttpURLConnection;
@@ -11,24 +13,36 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Spliterator;
+import java.util.Spliterators;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import java.util.stream.StreamSupport;
 import tools.jackson.databind.JsonNode;
 
 /**
- * Manages streams, topics and groups. Thread-safe. Creating what exists and deleting what is gone are no errors, so every call retries while the
+ * Manages streams, topics, groups and their jobs. Thread-safe. Creating what exists and deleting what is gone are no errors, so every call retries while the
  * server is busy or away. Each throws a {@link KeptlogException} if it fails.
  * <p>Options have the server's names and units, such as {@code Map.of("durability", "persisted", "message_expiry", "30 days")}.
  */
 public final class Admin {
     private final Connection connection;
+    private final Supplier<Retry.Policy> retries;
 
-    Admin(Connection connection) {
+    Admin(Connection connection, Supplier<Retry.Policy> retries) {
         this.connection = connection;
+        this.retries = retries;
+    }
+
+    /** The same calls, each with one attempt, as a health check needs them. */
+    public Admin withoutRetries() {
+        return new Admin(connection, () -> (failure, first) -> false);
     }
 
     /** Returns if a server answers and accepts the client's credentials. It does not retry, so it suits a health check. */
     public void ping() {
-        var unused =
-                Connection.call((failure, first) -> false, isRetry -> connection.send(request("GET", "/users/me")));
+        var unused = withoutRetries().call(isRetry -> connection.send(request("GET", "/users/me")));
     }
 
     /** The names of all streams. */
@@ -79,8 +93,12 @@ public final class Admin {
 
     /** Adds partitions, which moves keys to other partitions. This call is not repeated after a lost reply. */
     public void addPartitions(String stream, String topic, int count) {
-        var unused = connection.callOnce(request(
-                "POST", Connection.topicPath(stream, topic) + "/partitions", Map.of("partitions_count", count)));
+        Request request =
+                request("POST", Connection.topicPath(stream, topic) + "/partitions", Map.of("partitions_count", count));
+        Retry.Policy inTime = retries.get();
+        var unused = Connection.call(
+                (failure, first) -> Connection.changedNothing(failure) && inTime.again(failure, first),
+                isRetry -> connection.send(request));
     }
 
     /** Deletes a topic with all its messages. */
@@ -123,6 +141,58 @@ public final class Admin {
         delete(Connection.groupPath(stream, topic, group));
     }
 
+    /** The jobs that a filter from {@link JobFilter#in} chooses. The stream fetches them page by page, as it is read. */
+    public Stream<Job> jobs(String stream, String topic, String group, JobFilter filter) {
+        Job.State state = filter.state("listed");
+        String path = Connection.groupPath(stream, topic, group);
+        var pages = new Spliterators.AbstractSpliterator<JsonNode>(Long.MAX_VALUE, Spliterator.ORDERED) {
+            private final Map<String, Object> query = new HashMap<>(filter.members());
+            private boolean more = true;
+
+            @Override
+            public boolean tryAdvance(Consumer<? super JsonNode> next) {
+                if (!more) {
+                    return false;
+                }
+                query.put("payload", "base64");
+                JsonNode page = get(JobCalls.page(path, query));
+                more = page.hasNonNull("cursor");
+                query.put("cursor", page.path("cursor").asString(""));
+                next.accept(page.path("jobs"));
+                return true;
+            }
+        };
+        return StreamSupport.stream(pages, false).flatMap(JsonNode::valueStream).map(job -> new Job(job, state));
+    }
+
+    /**
+     * Lets the chosen jobs come now, to this group alone. Dead ones begin their count of deliveries anew, and running ones are left alone.
+     *
+     * @return how many there were; fewer if a reply was lost
+     */
+    public long retryJobs(String stream, String topic, String group, JobFilter filter) {
+        return changeJobs(Connection.groupPath(stream, topic, group) + "/jobs/retry", filter);
+    }
+
+    /**
+     * Finishes the chosen jobs without running them, which cancels scheduled ones. Running ones are left alone.
+     *
+     * @return how many there were; fewer if a reply was lost
+     */
+    public long skipJobs(String stream, String topic, String group, JobFilter filter) {
+        return changeJobs(Connection.groupPath(stream, topic, group) + "/jobs/skip", filter);
+    }
+
+    private long changeJobs(String path, JobFilter filter) {
+        JobCalls.Post post = body ->
+                call(isRetry -> connection.send(request("POST", path, body)).json());
+        return withoutRetries().call(isRetry -> JobCalls.changeAll(filter.members(), post, count -> {}));
+    }
+
+    private <T> T call(Retry.Attempt<T> attempt) {
+        return Connection.call(retries.get(), attempt);
+    }
+
     private Request request(String method, String path) {
         return Request.of(method, path, connection.requestTimeout());
     }
@@ -132,7 +202,7 @@ public final class Admin {
     }
 
     private JsonNode get(String path) {
-        return connection.call(isRetry -> connection.send(request("GET", path)).json());
+        return call(isRetry -> connection.send(request("GET", path)).json());
     }
 
     private List<String> names(String path) {
@@ -144,7 +214,7 @@ public final class Admin {
     }
 
     private Optional<JsonNode> unlessMissing(Request request) {
-        return connection.call(isRetry -> {
+        return call(isRetry -> {
             try {
                 return Optional.of(connection.send(request).json());
             } catch (ServerRefused e) {
@@ -164,7 +234,7 @@ public final class Admin {
         return find(path).orElseGet(() -> {
             Map<String, Object> body = new HashMap<>(members);
             body.put("name", name);
-            return connection.call(isRetry -> {
+            return call(isRetry -> {
                 createIfAbsent(connection, request("POST", parentPath, body));
                 return connection.send(request("GET", path)).json();
             });
@@ -182,7 +252,7 @@ public final class Admin {
     }
 
     private void update(String path, Map<String, String> options) {
-        var unused = connection.call(isRetry -> connection.send(request("PUT", path, Map.of("options", options))));
+        var unused = call(isRetry -> connection.send(request("PUT", path, Map.of("options", options))));
     }
 
     private void delete(String path) {

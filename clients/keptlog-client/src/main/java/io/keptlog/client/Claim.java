@@ -7,6 +7,7 @@ import io.keptlog.client.internal.Request;
 import io.keptlog.client.internal.Retry;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
+import java.net.HttpURLConnection;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -15,7 +16,11 @@ import tools.jackson.databind.JsonNode;
 
 /** The events of one claim, and the calls that settle them. Each call can be repeated after a lost reply. For one thread. */
 final class Claim {
+    private static final String DELAY = "delay";
+    private static final String MIN_DELAY = "min_delay";
     private static final int REASON_MAX_BYTES = 255;
+    /** Causes can form a cycle. */
+    private static final int CAUSES_MAX = 100;
     /** The server refuses a longer delay, and the event would come again when its lease ends. */
     private static final Duration DELAY_MAX = Duration.ofDays(30);
     /** The server remembers a finished claim for this long. */
@@ -23,6 +28,9 @@ final class Claim {
 
     final String path;
     final long leaseMillis;
+    /** Whether an earlier lease on its event has run out, perhaps because the event killed its worker. */
+    final boolean followsExpiredLease;
+
     final List<Event> events;
     final List<Gap> gaps;
     private final Connection connection;
@@ -33,6 +41,7 @@ final class Claim {
         this.listener = listener;
         path = groupPath + "/claims" + Request.path(reply.path("claim_id").asString(""));
         leaseMillis = reply.path("lease_ms").asLong(0);
+        followsExpiredLease = reply.path("lease_expired").asBoolean(false);
         events = Event.allOf(reply);
         gaps = Gap.allOf(reply);
     }
@@ -46,17 +55,42 @@ final class Claim {
         settle("/release", untouched, Map.of("outcome", "return"), false);
     }
 
-    void fail(Event event, Throwable failure) throws InterruptedException {
-        boolean chosen = failure instanceof RejectException || failure instanceof RetryException;
+    /** Releases the events as the handler's exception asks. */
+    void fail(List<Event> failed, Throwable failure) throws InterruptedException {
         Map<String, Object> body = new HashMap<>();
         body.put("outcome", failure instanceof RejectException ? "reject" : "retry");
-        body.put(
-                "reason",
-                shortened(chosen && failure.getMessage() != null ? failure.getMessage() : failure.toString()));
+        body.put("reason", shortened(reason(failure)));
         if (failure instanceof RetryException retry) {
-            body.put("delay", Math.min(retry.delay().toMillis(), DELAY_MAX.toMillis()) + "ms");
+            body.put(retry.keepsBackoff() ? MIN_DELAY : DELAY, text(retry.delay()));
+        } else if (failure instanceof ReturnException returned) {
+            Duration delay = returned.leastDelay();
+            if (delay == null) {
+                giveBack(failed);
+                return;
+            }
+            body.put("outcome", "return");
+            body.put(MIN_DELAY, text(delay));
         }
-        settle("/release", List.of(event), body, true);
+        settle("/release", failed, body, !(failure instanceof ReturnException));
+    }
+
+    private static String text(Duration delay) {
+        return Math.min(delay.toMillis(), DELAY_MAX.toMillis()) + "ms";
+    }
+
+    /** The handler's own words, or else the root cause and then the exception around it: the server keeps only the beginning. */
+    private static String reason(Throwable failure) {
+        boolean chosen = failure instanceof RejectException
+                || failure instanceof RetryException
+                || failure instanceof ReturnException;
+        if (chosen && failure.getMessage() != null) {
+            return failure.getMessage();
+        }
+        Throwable root = failure;
+        for (int depth = 0; depth < CAUSES_MAX && root.getCause() != null; depth++) {
+            root = root.getCause();
+        }
+        return root.equals(failure) ? failure.toString() : root + " (in " + failure + ")";
     }
 
     private static String shortened(String reason) {
@@ -80,7 +114,13 @@ final class Claim {
         try {
             var unused = Retry.run(Retry.within(SETTLE_MAX), isRetry -> connection.send(request));
         } catch (IOException e) {
-            if (mustHold || !(e instanceof ServerRefused refused && refused.isCode("claim_expired"))) {
+            if (e instanceof ServerRefused refused
+                    && refused.status() == HttpURLConnection.HTTP_BAD_REQUEST
+                    && body.containsKey(MIN_DELAY)) {
+                // A server before 0.2.0.
+                body.put(DELAY, body.remove(MIN_DELAY));
+                settle(call, settled, body, mustHold);
+            } else if (mustHold || !(e instanceof ServerRefused refused && refused.isCode("claim_expired"))) {
                 listener.onUnconfirmed(settled, KeptlogException.of(e));
             }
         }

@@ -86,14 +86,12 @@ final class Connection {
 
     /** Retries for the client's retry timeout. */
     <T> T call(Retry.Attempt<T> attempt) {
-        return call(Retry.within(retryTimeout), attempt);
+        return call(retries(), attempt);
     }
 
-    /** Also retries, but only while the request has certainly changed nothing. */
-    Answer callOnce(Request request) {
-        Retry.Policy inTime = Retry.within(retryTimeout);
-        return call(
-                (failure, first) -> changedNothing(failure) && inTime.again(failure, first), isRetry -> send(request));
+    /** For a call that begins now. */
+    Retry.Policy retries() {
+        return Retry.within(retryTimeout);
     }
 
     static <T> T call(Retry.Policy policy, Retry.Attempt<T> attempt) {

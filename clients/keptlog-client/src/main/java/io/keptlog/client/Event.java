@@ -7,7 +7,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
-import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
@@ -17,14 +16,16 @@ public final class Event {
     private final long offset;
     private final String id;
     private final Instant time;
+    private final @Nullable Instant deliverAt;
     private final int deliveryCount;
     private final Message message;
 
-    private Event(JsonNode json) {
+    Event(JsonNode json) {
         partition = json.path("partition_id").asInt();
         offset = json.path("offset").asLong();
         id = json.path("id").asString();
         time = Instant.parse(json.path("time").asString());
+        deliverAt = time(json, "deliver_at");
         deliveryCount = json.path("delivery_count").asInt(0);
         List<Header> headers = new ArrayList<>();
         json.path("headers").forEachEntry((name, value) -> headers.add(new Header(name, bytes(value))));
@@ -37,7 +38,11 @@ public final class Event {
                 json.path("content_type").stringValue(null),
                 List.copyOf(headers),
                 id,
-                OptionalInt.empty());
+                Message.Sending.PLAIN);
+    }
+
+    static @Nullable Instant time(JsonNode json, String member) {
+        return json.hasNonNull(member) ? Instant.parse(json.path(member).asString()) : null;
     }
 
     /** The events of a reply to a request with {@code payload=base64}. */
@@ -67,6 +72,11 @@ public final class Event {
     /** When the server appended the message, to the millisecond. */
     public Instant time() {
         return time;
+    }
+
+    /** The time before which no group hands it out, if its sender has set one. */
+    public @Nullable Instant deliverAt() {
+        return deliverAt;
     }
 
     /** 1 when a worker of the group gets the event for the first time; 0 for a reader. */

@@ -2,6 +2,7 @@
 package io.keptlog.client;
 
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
 /** A group at the time of the request. */
@@ -24,6 +25,16 @@ public final class GroupInfo {
     /** How many messages have become dead letters since the group was last reset. */
     public long deadLetters() {
         return json.path("dead_letters").asLong(0);
+    }
+
+    /** Whether the group hands out nothing, because a user has paused it or it has paused itself. */
+    public boolean isPaused() {
+        return json.path("paused").asBoolean(false);
+    }
+
+    /** Why the group has paused itself; null if it has not. Setting the option {@code paused} to {@code false} resumes it. */
+    public @Nullable String pauseReason() {
+        return json.path("pause_reason").stringValue(null);
     }
 
     /** All options in effect, also the defaults. */

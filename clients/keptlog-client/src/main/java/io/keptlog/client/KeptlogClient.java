@@ -2,6 +2,7 @@
 package io.keptlog.client;
 
 import io.keptlog.client.internal.Authenticator;
+import io.keptlog.client.internal.HostNames;
 import java.net.URI;
 import java.time.Duration;
 import java.util.Arrays;
@@ -50,9 +51,9 @@ public final class KeptlogClient implements AutoCloseable {
         return new Worker.Builder(connection, stream, topic, group);
     }
 
-    /** Manages streams, topics and groups. */
+    /** Manages streams, topics, groups and their jobs. */
     public Admin admin() {
-        return new Admin(connection);
+        return new Admin(connection, connection::retries);
     }
 
     /** Closes the workers of this client, then its producers, then its connections. */
@@ -93,7 +94,8 @@ public final class KeptlogClient implements AutoCloseable {
             String scheme = String.valueOf(url.getScheme()).toLowerCase(Locale.ROOT);
             Require.that(
                     Set.of("http", "https").contains(scheme) && url.getHost() != null,
-                    "A URL must look like http://host:3000 or https://host/prefix, not " + text + ".");
+                    "A URL must look like http://host:3000 or https://host/prefix, not " + text + "."
+                            + HostNames.advice(text));
             return URI.create(scheme + text.substring(scheme.length()));
         }
 

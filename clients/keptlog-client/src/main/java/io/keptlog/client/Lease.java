@@ -7,6 +7,7 @@ import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
+import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -22,6 +23,7 @@ final class Lease implements AutoCloseable {
 
     private final Connection connection;
     private final ScheduledExecutorService timer;
+    private final Executor extensions;
     private final Outage outage;
     private final String claimPath;
     private final long intervalMillis;
@@ -40,9 +42,17 @@ final class Lease implements AutoCloseable {
         CLOSED
     }
 
-    Lease(Connection connection, ScheduledExecutorService timer, Outage outage, String claimPath, long leaseMillis) {
+    /** @param extensions runs each at once, on a thread of its own, so that a stalled partition delays no other lease and no timeout */
+    Lease(
+            Connection connection,
+            ScheduledExecutorService timer,
+            Executor extensions,
+            Outage outage,
+            String claimPath,
+            long leaseMillis) {
         this.connection = connection;
         this.timer = timer;
+        this.extensions = extensions;
         this.outage = outage;
         this.claimPath = claimPath;
         this.intervalMillis = leaseMillis / EXTENSIONS_PER_LEASE;
@@ -58,7 +68,7 @@ final class Lease implements AutoCloseable {
 
     private synchronized void extendAfter(long millis) {
         if (isNeeded()) {
-            extension = timer.schedule(this::extend, millis, TimeUnit.MILLISECONDS);
+            extension = timer.schedule(() -> extensions.execute(this::extend), millis, TimeUnit.MILLISECONDS);
         }
     }
 
@@ -101,6 +111,10 @@ final class Lease implements AutoCloseable {
         cancel(handlerLimit);
         var unused = Thread.interrupted();
         return state;
+    }
+
+    synchronized boolean isLost() {
+        return state == State.LOST;
     }
 
     synchronized void end(State why) {

@@ -3,6 +3,7 @@ package io.keptlog.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -16,7 +17,12 @@ public final class Message {
     private final @Nullable String contentType;
     private final List<Header> headers;
     private final @Nullable String id;
-    private final OptionalInt partition;
+    private final Sending sending;
+
+    /** Where, when and how often the message is to arrive. An event that is sent on does not inherit these. */
+    record Sending(OptionalInt partition, @Nullable Instant deliverAt, @Nullable String idempotencyKey) {
+        static final Sending PLAIN = new Sending(OptionalInt.empty(), null, null);
+    }
 
     Message(
             byte[] payload,
@@ -24,18 +30,18 @@ public final class Message {
             @Nullable String contentType,
             List<Header> headers,
             @Nullable String id,
-            OptionalInt partition) {
+            Sending sending) {
         this.payload = Objects.requireNonNull(payload, "payload");
         this.key = key;
         this.contentType = contentType;
         this.headers = headers;
         this.id = id;
-        this.partition = partition;
+        this.sending = sending;
     }
 
     /** A message without a content type. The payload may be empty. */
     public static Message of(byte[] payload) {
-        return new Message(payload, null, null, List.of(), null, OptionalInt.empty());
+        return new Message(payload, null, null, List.of(), null, Sending.PLAIN);
     }
 
     /** A message of type {@code text/plain; charset=utf-8}. */
@@ -55,11 +61,11 @@ public final class Message {
 
     /** The same as {@link #withKey}, for a key that is not text. */
     public Message withKeyBytes(byte @Nullable [] key) {
-        return new Message(payload, key, contentType, headers, id, partition);
+        return new Message(payload, key, contentType, headers, id, sending);
     }
 
     public Message withContentType(@Nullable String contentType) {
-        return new Message(payload, key, contentType, headers, id, partition);
+        return new Message(payload, key, contentType, headers, id, sending);
     }
 
     /** Adds a header behind the others. */
@@ -71,18 +77,51 @@ public final class Message {
     public Message withHeader(String name, byte[] value) {
         List<Header> more = new ArrayList<>(headers);
         more.add(new Header(Objects.requireNonNull(name, "name"), Objects.requireNonNull(value, "value")));
-        return new Message(payload, key, contentType, List.copyOf(more), id, partition);
+        return new Message(payload, key, contentType, List.copyOf(more), id, sending);
+    }
+
+    /** Removes all headers with this name, ignoring case. */
+    public Message withoutHeader(String name) {
+        List<Header> rest = headers.stream()
+                .filter(header -> !name.equalsIgnoreCase(header.name()))
+                .toList();
+        return new Message(payload, key, contentType, rest, id, sending);
     }
 
     /** Sets the id: a UUID, 32 hex digits, or a decimal number below 2^128. Otherwise the server chooses one. Ids do not prevent duplicates. */
     public Message withId(@Nullable String id) {
-        return new Message(payload, key, contentType, headers, id, partition);
+        return new Message(payload, key, contentType, headers, id, sending);
     }
 
     /** Names the partition, whatever the key. */
     public Message withPartition(int partition) {
         Require.that(partition >= 0, "A partition must not be negative.");
-        return new Message(payload, key, contentType, headers, id, OptionalInt.of(partition));
+        return with(new Sending(OptionalInt.of(partition), sending.deliverAt(), sending.idempotencyKey()));
+    }
+
+    /**
+     * Groups hand the event out no earlier than this, by the server's clock. Readers see it at once. The time may be at most 366 days ahead; null
+     * or a time in the past means now. {@link Admin#skipJobs} cancels the event for a group.
+     */
+    public Message withDeliverAt(@Nullable Instant time) {
+        return with(new Sending(sending.partition(), time, sending.idempotencyKey()));
+    }
+
+    /**
+     * Stores the message once even if it is sent again, by any producer, within its topic's {@code idempotency_window}. The repeat gets the first
+     * receipt; a different message fails with {@code idempotency_key_reused}. Each such message takes a request of its own.
+     *
+     * @param key printable ASCII, or null for none
+     */
+    public Message withIdempotencyKey(@Nullable String key) {
+        Require.that(
+                key == null || (!key.isEmpty() && key.chars().allMatch(c -> c >= ' ' && c <= '~')),
+                "An idempotency key must be printable ASCII, and not empty.");
+        return with(new Sending(sending.partition(), sending.deliverAt(), key));
+    }
+
+    private Message with(Sending changed) {
+        return new Message(payload, key, contentType, headers, id, changed);
     }
 
     public byte[] payload() {
@@ -116,7 +155,15 @@ public final class Message {
     }
 
     public OptionalInt partition() {
-        return partition;
+        return sending.partition();
+    }
+
+    public @Nullable Instant deliverAt() {
+        return sending.deliverAt();
+    }
+
+    public @Nullable String idempotencyKey() {
+        return sending.idempotencyKey();
     }
 
     @Override

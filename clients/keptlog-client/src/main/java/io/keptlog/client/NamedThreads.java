@@ -1,19 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import java.util.Objects;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** Creates the threads of one producer or worker, and recognizes them. */
 final class NamedThreads implements ThreadFactory {
-    private final String prefix;
-    private final boolean daemon;
-    private final AtomicInteger count = new AtomicInteger();
+    private final ThreadFactory factory;
     private final ThreadLocal<Boolean> own = new ThreadLocal<>();
 
     NamedThreads(String prefix, boolean daemon) {
-        this.prefix = prefix;
-        this.daemon = daemon;
+        this(named(prefix, daemon));
+    }
+
+    /** @param factory names the threads itself */
+    NamedThreads(ThreadFactory factory) {
+        this.factory = factory;
+    }
+
+    private static ThreadFactory named(String prefix, boolean daemon) {
+        var count = new AtomicInteger();
+        return task -> {
+            var thread = new Thread(task, prefix + "-" + count.incrementAndGet());
+            thread.setDaemon(daemon);
+            return thread;
+        };
     }
 
     @Override
@@ -22,9 +34,7 @@ final class NamedThreads implements ThreadFactory {
             own.set(true);
             task.run();
         };
-        var thread = new Thread(marked, prefix + "-" + count.incrementAndGet());
-        thread.setDaemon(daemon);
-        return thread;
+        return Objects.requireNonNull(factory.newThread(marked), "The thread factory has made no thread.");
     }
 
     /** Such a thread must not wait for its owner's work. */

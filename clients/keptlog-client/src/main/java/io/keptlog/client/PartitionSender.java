@@ -16,7 +16,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +32,7 @@ final class PartitionSender implements Runnable {
     private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
     private final Shared shared;
+    private final String eventsPath;
     private final String path;
     private final int partition;
     private final SendQueue queue;
@@ -55,7 +55,7 @@ final class PartitionSender implements Runnable {
      */
     record Shared(
             Connection connection,
-            ThreadPoolExecutor threads,
+            SenderThreads threads,
             Semaphore buffer,
             Map<String, String> headers,
             int batchBytes) {}
@@ -63,7 +63,8 @@ final class PartitionSender implements Runnable {
     /** @param answers sees every response, with the System.nanoTime at which its request began */
     PartitionSender(Shared shared, String topicPath, int partition, ObjLongConsumer<Answer> answers) {
         this.shared = shared;
-        this.path = topicPath + "/events?partition_id=" + partition;
+        this.eventsPath = topicPath + "/events";
+        this.path = eventsPath + "?partition_id=" + partition;
         this.partition = partition;
         this.queue = new SendQueue(shared.buffer());
         this.answers = answers;
@@ -100,7 +101,7 @@ final class PartitionSender implements Runnable {
                         .execute(this);
                 return;
             }
-            if (!shared.threads().getQueue().isEmpty()) {
+            if (shared.threads().othersWait()) {
                 shared.threads().execute(this);
                 return;
             }
@@ -118,11 +119,20 @@ final class PartitionSender implements Runnable {
         }
         long askedNanos = System.nanoTime();
         try {
-            Answer answer = shared.connection().send(request(batch));
+            Answer answer = send(request(batch), askedNanos);
             answers.accept(answer, askedNanos);
             confirm(batch, answer.json().path("confirmations").path(0));
         } catch (IOException e) {
             failed(batch, e, askedNanos);
+        }
+    }
+
+    private Answer send(Request request, long nowNanos) throws IOException, InterruptedException {
+        shared.threads().requestBegins(nowNanos);
+        try {
+            return shared.connection().send(request);
+        } finally {
+            shared.threads().requestEnded();
         }
     }
 
@@ -143,10 +153,18 @@ final class PartitionSender implements Runnable {
 
     private Request request(List<Pending> batch) {
         Map<String, String> headers = new HashMap<>(shared.headers());
-        sequence.stamp(headers);
+        Pending first = batch.get(0);
+        if (first.idempotencyKey == null) {
+            sequence.stamp(headers);
+        } else {
+            // The server removes the quotes, which keep spaces and quotes at the ends of the key.
+            headers.put("Idempotency-Key", '"' + first.idempotencyKey + '"');
+        }
+        // Only the server finds the first try of an idempotency key after partitions were added.
+        String target = first.idempotencyKey == null || first.namesPartition ? path : eventsPath;
         long leftNanos = batch.get(batch.size() - 1).deadlineNanos - System.nanoTime();
         long timeoutNanos = Math.min(shared.connection().requestTimeout().toNanos(), Math.max(leftNanos, LOOK_NANOS));
-        return new Request("POST", path, headers, new BatchBody(batch), Duration.ofNanos(timeoutNanos));
+        return new Request("POST", target, headers, new BatchBody(batch), Duration.ofNanos(timeoutNanos));
     }
 
     private void confirm(List<Pending> batch, JsonNode confirmation) throws IOException {
@@ -160,7 +178,7 @@ final class PartitionSender implements Runnable {
                             "sequence_reused", 0, "The server has other messages under the same numbers.", null));
             return;
         }
-        sequence.advance(batch.size());
+        sequence.advance(batch.get(0).idempotencyKey == null ? batch.size() : 0);
         inDoubt = List.of();
         lastFailure = null;
         batchMessages = Math.min(BATCH_MESSAGES_MAX, 2 * batchMessages);
@@ -169,7 +187,7 @@ final class PartitionSender implements Runnable {
         boolean exact = end - confirmation.path("base_offset").asLong() == batch.size();
         queue.confirm(
                 new Receipt.Batch(
-                        partition,
+                        confirmation.path("partition_id").asInt(partition),
                         Durability.of(confirmation.path("durability")),
                         confirmation.path("stored_in").asString(""),
                         confirmation.path("copies").asInt(1)),

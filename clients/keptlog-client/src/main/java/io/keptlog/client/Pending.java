@@ -7,6 +7,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.core.io.JsonStringEncoder;
 
 /** A message from {@link Producer#send} to its receipt. The sending thread encodes it, so that encoding overlaps with requests. */
@@ -19,15 +20,20 @@ final class Pending {
 
     final CompletableFuture<Receipt> future = new CompletableFuture<>();
     final long deadlineNanos;
+    final @Nullable String idempotencyKey;
+    final boolean namesPartition;
     private final byte[] base64;
     private final byte[] end;
 
     Pending(Message message, long deadlineNanos) {
         this.deadlineNanos = deadlineNanos;
+        this.idempotencyKey = message.idempotencyKey();
+        this.namesPartition = message.partition().isPresent();
         this.base64 = Base64.getEncoder().encode(message.payload());
         boolean plain = message.keyBytes() == null
                 && message.contentType() == null
                 && message.id() == null
+                && message.deliverAt() == null
                 && message.headers().isEmpty();
         this.end = plain ? PLAIN_EVENT_END : attributes(message);
     }
@@ -43,6 +49,9 @@ final class Pending {
         }
         if (message.id() != null) {
             text(json.append(",\"id\":"), message.id());
+        }
+        if (message.deliverAt() != null) {
+            text(json.append(",\"deliver_at\":"), message.deliverAt().toString());
         }
         // Unlike "headers", this form can repeat a name.
         String before = ",\"other_headers\":[";

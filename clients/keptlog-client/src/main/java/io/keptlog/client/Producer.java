@@ -7,9 +7,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -22,11 +20,6 @@ import java.util.stream.Stream;
  * {@code Async} method of the future for slow work. Cancelling a future does not take its message back.
  */
 public final class Producer implements AutoCloseable {
-    /** So many partitions can have a request under way. */
-    private static final int THREADS = 16;
-
-    private static final long THREAD_IDLE_SECONDS = 30;
-
     private final Map<Name, TopicSenders> topics = new ConcurrentHashMap<>();
     private final NamedThreads threads = new NamedThreads("keptlog-producer", true);
     private final Connection.Part part = new Connection.Part(false, () -> {}, this::close);
@@ -42,17 +35,9 @@ public final class Producer implements AutoCloseable {
         bufferBytes = settings.bufferBytes;
         maxBlock = settings.maxBlock;
         deliveryTimeout = settings.deliveryTimeout;
-        var pool = new ThreadPoolExecutor(
-                THREADS,
-                THREADS,
-                THREAD_IDLE_SECONDS,
-                TimeUnit.SECONDS,
-                new LinkedBlockingQueue<>(),
-                threads,
-                (sender, stopped) -> abort());
-        pool.allowCoreThreadTimeOut(true);
+        var pool = new SenderThreads(threads, this::abort);
         Map<String, String> headers = new HashMap<>(Map.of("Content-Type", BatchBody.TYPE));
-        if (settings.durability == Durability.PERSISTED) {
+        if (settings.durability != Durability.REPLICATED) {
             headers.put("Keptlog-Durability", settings.durability.wireName());
         }
         shared = new PartitionSender.Shared(
@@ -73,7 +58,7 @@ public final class Producer implements AutoCloseable {
             PartitionSender sender =
                     sendersOf(new Name(stream, topic), blockEndNanos).senderOf(message, blockEndNanos);
             var pending = new Pending(message, startNanos + deliveryTimeout.toNanos());
-            reserve(pending.bufferBytes(), blockEndNanos);
+            reserve(sender.queue(), pending.bufferBytes(), blockEndNanos);
             sender.add(pending);
             if (shared.threads().isShutdown()) {
                 // The producer was closed meanwhile, perhaps before this queue existed.
@@ -101,7 +86,7 @@ public final class Producer implements AutoCloseable {
         return topics.computeIfAbsent(name, first -> senders);
     }
 
-    private void reserve(int bytes, long deadlineNanos) {
+    private void reserve(SendQueue queue, int bytes, long deadlineNanos) {
         if (bytes > bufferBytes) {
             throw new KeptlogException(
                     "buffer_full",
@@ -113,7 +98,9 @@ public final class Producer implements AutoCloseable {
             // A callback would wait for its own thread.
             if (!(threads.isCurrent()
                     ? shared.buffer().tryAcquire(bytes)
-                    : shared.buffer().tryAcquire(bytes, deadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS))) {
+                    : queue.awaitShare(deadlineNanos)
+                            && shared.buffer()
+                                    .tryAcquire(bytes, deadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS))) {
                 throw new KeptlogException(
                         "buffer_full",
                         0,
@@ -200,7 +187,7 @@ public final class Producer implements AutoCloseable {
             this.connection = connection;
         }
 
-        /** The memory for messages without a receipt. A payload takes a third more than its length. The default is 32 MiB. */
+        /** The memory for messages without a receipt. A payload takes a third more than its length, and one partition gets seven eighths. The default is 32 MiB. */
         public Builder bufferBytes(int bytes) {
             bufferBytes = Require.between(bytes, 1, Integer.MAX_VALUE, "bufferBytes");
             return this;

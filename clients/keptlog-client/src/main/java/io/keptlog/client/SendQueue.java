@@ -7,14 +7,21 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * The messages for one partition that have no result yet, oldest first. Any thread adds; one sender at a time looks at the oldest and finishes
  * them, so results come in the order of the messages. Futures complete outside the lock.
  */
 final class SendQueue {
+    /** A queue grows only while it holds at most so many times the free part of the buffer, so stalled partitions leave room for the others. */
+    private static final int SHARE = 7;
+    /** Other queues free bytes without waking this one. */
+    private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+
     private final Semaphore buffer;
     private final Deque<Pending> messages = new ArrayDeque<>();
+    private final AtomicLong heldBytes = new AtomicLong();
     /** How many of the oldest messages may have reached the server. */
     private int exposed;
 
@@ -28,11 +35,32 @@ final class SendQueue {
         this.buffer = buffer;
     }
 
+    /** Waits until this queue may take more of the buffer, and returns false at the deadline. */
+    boolean awaitShare(long deadlineNanos) throws InterruptedException {
+        while (exceedsShare()) {
+            long leftNanos = deadlineNanos - System.nanoTime();
+            if (leftNanos <= 0) {
+                return false;
+            }
+            synchronized (this) {
+                if (exceedsShare()) {
+                    TimeUnit.NANOSECONDS.timedWait(this, Math.min(leftNanos, LOOK_NANOS));
+                }
+            }
+        }
+        return true;
+    }
+
+    private boolean exceedsShare() {
+        return heldBytes.get() > (long) SHARE * buffer.availablePermits();
+    }
+
     /** Returns whether the caller must start a sender. */
     boolean add(Pending message) {
         synchronized (this) {
             if (!aborted) {
                 messages.add(message);
+                heldBytes.addAndGet(message.bufferBytes());
                 added++;
                 boolean start = !hasSender;
                 hasSender = true;
@@ -50,16 +78,20 @@ final class SendQueue {
         return !hasSender;
     }
 
-    /** The oldest messages, for a request: at least one if there is any. They stay in the queue. */
+    /** The oldest messages, for a request: at least one if there is any. One with an idempotency key goes alone. They stay in the queue. */
     synchronized List<Pending> expose(int messagesMax, int bytesMax) {
         List<Pending> batch = new ArrayList<>(Math.min(messagesMax, messages.size()));
         long bytes = 0;
         for (Pending message : messages) {
             bytes += message.bodyBytes();
-            if (batch.size() == messagesMax || (bytes > bytesMax && !batch.isEmpty())) {
+            boolean goesAlone = message.idempotencyKey != null;
+            if (batch.size() == messagesMax || ((bytes > bytesMax || goesAlone) && !batch.isEmpty())) {
                 break;
             }
             batch.add(message);
+            if (goesAlone) {
+                break;
+            }
         }
         exposed = batch.size();
         return batch;
@@ -133,6 +165,7 @@ final class SendQueue {
             removed.add(message);
         }
         exposed = Math.max(0, exposed - removed.size());
+        heldBytes.addAndGet(-bytes);
         buffer.release(bytes);
         return removed;
     }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import io.keptlog.client.internal.Answer;
 import io.keptlog.client.internal.Request;
 import io.keptlog.client.internal.Retry;
@@ -78,7 +80,8 @@ final class TopicSenders {
                     "The topic has " + count + " partitions, so it has no partition " + named + ".",
                     null);
         }
-        byte[] key = message.keyBytes();
+        String once = message.idempotencyKey();
+        byte[] key = message.keyBytes() == null && once != null ? once.getBytes(US_ASCII) : message.keyBytes();
         int partition = message.partition().isPresent()
                 ? named
                 : Integer.remainderUnsigned(key == null ? turn.get() : Xxh32.hash(key), count);

@@ -9,7 +9,6 @@ import java.io.IOException;
 import java.lang.System.Logger.Level;
 import java.net.HttpURLConnection;
 import java.time.Duration;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -19,6 +18,8 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -29,6 +30,7 @@ import org.jspecify.annotations.Nullable;
  * Handles the events of a topic together with the other workers of its group, in any number of processes. Each of its threads claims events,
  * calls the handler, and acknowledges or releases them; leases are extended meanwhile. The group's {@code order} decides what may run in
  * parallel: by default, everything but the events of one key. A group that does not exist at the start is created with the default options.
+ * <p>An event whose lease has run out may have killed its last worker, so it runs alone: the other threads wait until it is done.
  * <p>A worker outlasts restarts and failovers. Its threads keep the JVM alive until it is closed. Thread-safe.
  */
 public final class Worker implements AutoCloseable {
@@ -37,19 +39,22 @@ public final class Worker implements AutoCloseable {
     /** For the calls that give events back after the shutdown timeout. */
     private static final Duration GRACE = Duration.ofSeconds(5);
 
-    private static final int TIMER_THREADS_MAX = 8;
+    private static final int BATCH_EVENTS = 100;
 
     private final Connection connection;
     private final String groupPath;
     private final Request claimRequest;
     private final Request createGroup;
-    private final EventHandler handler;
+    private final BatchHandler handler;
+    private final boolean inBatches;
     private final WorkerListener listener;
     private final Duration handlerTimeout;
     private final Duration shutdownTimeout;
     private final NamedThreads threads;
     private final ExecutorService pool;
     private final ScheduledThreadPoolExecutor timer;
+    private final ThreadPoolExecutor extensions;
+    private final Turns turns = new Turns();
     private final AtomicInteger running;
     private final Connection.Part part = new Connection.Part(true, this::stop, this::close);
     private final Set<Lease> leases = ConcurrentHashMap.newKeySet();
@@ -59,15 +64,17 @@ public final class Worker implements AutoCloseable {
     private final AtomicReference<@Nullable Throwable> fatal = new AtomicReference<>();
     private volatile boolean groupExisted;
 
-    private Worker(Builder settings, EventHandler handler) {
+    private Worker(Builder settings, BatchHandler handler, boolean inBatches) {
         this.handler = handler;
+        this.inBatches = inBatches;
         connection = settings.connection;
         groupPath = settings.groupPath;
         listener = settings.listener;
         outage = new Outage(listener, this::stopForDefect);
         handlerTimeout = settings.handlerTimeout;
         shutdownTimeout = settings.shutdownTimeout;
-        String query = "?payload=base64&max_messages=" + settings.maxMessages + "&wait=" + CLAIM_WAIT.toMillis() + "ms"
+        int maxMessages = Objects.requireNonNullElse(settings.maxMessages, inBatches ? BATCH_EVENTS : 1);
+        String query = "?payload=base64&max_messages=" + maxMessages + "&wait=" + CLAIM_WAIT.toMillis() + "ms"
                 + settings.lease + settings.partition;
         claimRequest = Request.of(
                 "POST",
@@ -78,11 +85,21 @@ public final class Worker implements AutoCloseable {
                 settings.topicPath + "/consumer-groups",
                 Map.of("name", settings.group),
                 connection.requestTimeout());
-        threads = new NamedThreads("keptlog-worker-" + settings.group, false);
+        threads = settings.threadFactory == null
+                ? new NamedThreads("keptlog-worker-" + settings.group, false)
+                : new NamedThreads(settings.threadFactory);
         pool = Executors.newFixedThreadPool(settings.concurrency, threads);
         running = new AtomicInteger(settings.concurrency);
+        // No daemon: it keeps the JVM alive, which virtual threads do not.
         timer = new ScheduledThreadPoolExecutor(
-                Math.min(settings.concurrency + 1, TIMER_THREADS_MAX),
+                1, new NamedThreads("keptlog-timer-" + settings.group, false), new ThreadPoolExecutor.DiscardPolicy());
+        // A lease has one extension under way at most. Busy handlers could keep virtual threads from running.
+        extensions = new ThreadPoolExecutor(
+                0,
+                Integer.MAX_VALUE,
+                1,
+                TimeUnit.MINUTES,
+                new SynchronousQueue<>(),
                 new NamedThreads("keptlog-lease-" + settings.group, true),
                 new ThreadPoolExecutor.DiscardPolicy());
         timer.setRemoveOnCancelPolicy(true);
@@ -100,8 +117,13 @@ public final class Worker implements AutoCloseable {
     private void run() {
         try {
             var backoff = new Backoff();
-            while (isRunning()) {
-                long pauseMillis = claimAndHandle(backoff);
+            while (turns.begin()) {
+                long pauseMillis;
+                try {
+                    pauseMillis = claimAndHandle(backoff);
+                } finally {
+                    turns.end();
+                }
                 var unused = stopping.await(pauseMillis, TimeUnit.MILLISECONDS);
             }
         } catch (InterruptedException shutDown) {
@@ -109,6 +131,7 @@ public final class Worker implements AutoCloseable {
         } catch (RuntimeException | Error e) {
             stopForDefect(e);
         } finally {
+            turns.share();
             if (running.decrementAndGet() == 0) {
                 terminate();
             }
@@ -122,6 +145,7 @@ public final class Worker implements AutoCloseable {
         try {
             claim = claim();
         } catch (IOException e) {
+            turns.share();
             if (isFinal(e)) {
                 stopFor(KeptlogException.of(e));
             } else {
@@ -133,11 +157,12 @@ public final class Worker implements AutoCloseable {
         backoff.reset();
         claim.gaps.forEach(listener::onGap);
         if (claim.events.isEmpty()) {
+            turns.share();
             listener.onIdle();
             // A server that shuts down answers at once.
             return System.nanoTime() - startNanos < CLAIM_WAIT.toNanos() / 2 ? backoff.nextMillis(null) : 0;
         }
-        try (var lease = new Lease(connection, timer, outage, claim.path, claim.leaseMillis)) {
+        try (var lease = new Lease(connection, timer, extensions, outage, claim.path, claim.leaseMillis)) {
             leases.add(lease);
             try {
                 lease.start();
@@ -168,40 +193,16 @@ public final class Worker implements AutoCloseable {
         return new Claim(connection, groupPath, answer.json(), listener);
     }
 
-    /** Stops at the first failure, because later events may have the same key. */
     private void handle(Claim claim, Lease lease) throws InterruptedException {
-        List<Event> events = claim.events;
-        int done = 0;
-        Throwable failure = null;
-        while (failure == null && done < events.size() && isRunning() && lease.enter(handlerTimeout)) {
-            failure = call(events.get(done));
-            Lease.State state = lease.leave();
-            if (state == Lease.State.CANCELLED) {
-                // The shutdown is not the event's fault.
-                failure = null;
-            } else if (failure == null && state == Lease.State.LOST) {
-                // A handler that catches its interrupt and returns has not done the work.
-                failure = new InterruptedException("The handler's time was up, or its claim was lost.");
-            } else if (failure == null) {
-                done++;
+        var delivery = new Delivery(claim, lease, inBatches);
+        if (turns.beginHandling(claim.followsExpiredLease)) {
+            try {
+                delivery.handle(handler, handlerTimeout, turns::mayStart);
+            } finally {
+                turns.endHandling();
             }
         }
-        claim.acknowledge(events.subList(0, done));
-        if (failure != null && !(failure instanceof ReturnException)) {
-            Event failed = events.get(done++);
-            claim.fail(failed, failure);
-            listener.onFailure(failed, failure);
-        }
-        claim.giveBack(events.subList(done, events.size()));
-    }
-
-    private @Nullable Throwable call(Event event) {
-        try {
-            handler.handle(event);
-            return null;
-        } catch (Throwable failure) {
-            return failure;
-        }
+        delivery.settle(listener);
     }
 
     private void stopForDefect(Throwable defect) {
@@ -217,6 +218,7 @@ public final class Worker implements AutoCloseable {
 
     private void terminate() {
         timer.shutdownNow();
+        extensions.shutdownNow();
         connection.closed(part);
         Throwable failure = fatal.get();
         if (failure == null) {
@@ -239,6 +241,25 @@ public final class Worker implements AutoCloseable {
     /** Starts no more handlers, and returns at once. Running handlers finish; events that were claimed but not started are given back. */
     public void stop() {
         stopping.countDown();
+        turns.stop();
+    }
+
+    /**
+     * Starts no more handlers until {@link #resume}, and returns at once. Running handlers finish; events that were claimed but not started are
+     * given back. The other workers of the group go on.
+     */
+    public void pause() {
+        turns.setPaused(true);
+    }
+
+    /** Ends a {@link #pause}. It does not resume a group that is paused on the server; see {@link GroupInfo#isPaused}. */
+    public void resume() {
+        turns.setPaused(false);
+    }
+
+    /** True between {@link #pause} and {@link #resume}. */
+    public boolean isPaused() {
+        return turns.isPaused();
     }
 
     /**
@@ -281,7 +302,8 @@ public final class Worker implements AutoCloseable {
         private final String groupPath;
         private final String group;
         private int concurrency = 1;
-        private int maxMessages = 1;
+        private @Nullable Integer maxMessages;
+        private @Nullable ThreadFactory threadFactory;
         private String lease = "";
         private String partition = "";
         private Duration handlerTimeout = Duration.ofHours(1);
@@ -303,7 +325,7 @@ public final class Worker implements AutoCloseable {
 
         /**
          * How many events a thread claims at once, up to 1,000. It handles them in turn and acknowledges them together: more are faster, and
-         * more come again after a crash. The default is 1.
+         * more come again after a crash. The default is 1, and 100 for {@link #startBatch}.
          */
         public Builder maxMessages(int events) {
             maxMessages = Require.between(events, 1, 1_000, "maxMessages");
@@ -325,7 +347,7 @@ public final class Worker implements AutoCloseable {
             return this;
         }
 
-        /** How long the handler may take for one event. Then it is interrupted, and its lease is no longer extended. The default is 1 h. */
+        /** How long the handler may take for one call. Then it is interrupted, and its lease is no longer extended. The default is 1 h. */
         public Builder handlerTimeout(Duration timeout) {
             handlerTimeout = Require.positive(timeout, "handlerTimeout");
             return this;
@@ -337,6 +359,12 @@ public final class Worker implements AutoCloseable {
             return this;
         }
 
+        /** Makes the threads that call the handler, such as {@code Thread.ofVirtual().factory()}. The worker keeps the JVM alive with any. */
+        public Builder threadFactory(ThreadFactory factory) {
+            threadFactory = Objects.requireNonNull(factory);
+            return this;
+        }
+
         /** A listener that throws stops the worker. */
         public Builder listener(WorkerListener listener) {
             this.listener = Objects.requireNonNull(listener);
@@ -345,12 +373,28 @@ public final class Worker implements AutoCloseable {
 
         /** Starts the threads and returns at once, also if the server is away. */
         public Worker start(EventHandler handler) {
-            var worker = new Worker(this, Objects.requireNonNull(handler));
+            Objects.requireNonNull(handler);
+            return run(new Worker(this, events -> handler.handle(events.get(0)), false));
+        }
+
+        /** The same as {@link #start}, for a handler that gets all events of a claim at once. It does not wait for a batch to fill. */
+        public Worker startBatch(BatchHandler handler) {
+            return run(new Worker(this, Objects.requireNonNull(handler), true));
+        }
+
+        private Worker run(Worker worker) {
             connection.opened(worker.part);
-            for (int i = 0; i < concurrency; i++) {
-                worker.pool.execute(worker::run);
+            try {
+                worker.timer.prestartCoreThread();
+                for (int i = 0; i < concurrency; i++) {
+                    worker.pool.execute(worker::run);
+                }
+                worker.pool.shutdown();
+            } catch (RuntimeException | Error noThread) {
+                worker.pool.shutdown();
+                worker.close();
+                throw noThread;
             }
-            worker.pool.shutdown();
             return worker;
         }
     }

@@ -11,7 +11,10 @@ public interface WorkerListener {
         Connection.LOG.log(Level.WARNING, "Events are missing: " + gap);
     }
 
-    /** The handler has thrown, or was interrupted other than by a shutdown. The event comes again or becomes a dead letter. */
+    /**
+     * The handler has thrown, or was interrupted other than by a shutdown. The event comes again or becomes a dead letter. If a
+     * whole batch has failed, this is its first event.
+     */
     default void onFailure(Event event, Throwable failure) {
         Connection.LOG.log(
                 Level.WARNING, "The handler failed: " + event + " delivery=" + event.deliveryCount(), failure);

@@ -176,10 +176,7 @@ public final class Transport implements AutoCloseable {
             if (tls != null) {
                 builder.sslContext(tls);
             } else if (bases.stream().allMatch(base -> base.startsWith("http:"))) {
-                // Without this placeholder, the client loads all ciphers and certificates of the Java runtime.
-                builder.sslContext(new SSLContext(null, null, "none") {}).sslParameters(new SSLParameters());
-                // Without encryption, a response is less work than handing it to another thread.
-                builder.executor(Runnable::run);
+                builder.sslContext(LazyTls.context()).sslParameters(new SSLParameters());
             }
             http = builder.build();
         }

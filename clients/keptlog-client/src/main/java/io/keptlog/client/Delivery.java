@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Gives the events of one claim to the handler, and settles them. Only a call that returns acknowledges events. It stops at the first event that
+ * fails, because later ones may have the same key. For one thread.
+ */
+final class Delivery {
+    private final Claim claim;
+    private final Lease lease;
+    private final List<Event> events;
+    /** The most events in one call. */
+    private int step;
+    /** The events before this index are done. */
+    private int done;
+    /** The events from this index on are not tried. The first of them are those that have failed. */
+    private int end;
+
+    private int failed;
+    private @Nullable Throwable failure;
+
+    Delivery(Claim claim, Lease lease, boolean inBatches) {
+        this.claim = claim;
+        this.lease = lease;
+        this.events = claim.events;
+        this.end = events.size();
+        this.step = inBatches ? end : 1;
+    }
+
+    /** @param limit for one call */
+    void handle(BatchHandler handler, Duration limit, BooleanSupplier mayStart) {
+        while (done < end && mayStart.getAsBoolean() && lease.enter(limit)) {
+            List<Event> part = List.copyOf(events.subList(done, Math.min(end, done + step)));
+            Throwable thrown = call(handler, part);
+            Lease.State state = lease.leave();
+            if (state == Lease.State.CANCELLED) {
+                // The shutdown is not the event's fault.
+                return;
+            } else if (state == Lease.State.LOST) {
+                // A handler that catches its interrupt and returns has not done the work.
+                var interrupt = new InterruptedException("The handler's time was up, or its claim was lost.");
+                fail(done, part.size(), thrown == null ? interrupt : thrown);
+            } else if (thrown == null) {
+                done += part.size();
+            } else {
+                blame(part, thrown);
+            }
+        }
+    }
+
+    private static @Nullable Throwable call(BatchHandler handler, List<Event> part) {
+        try {
+            handler.handle(part);
+            return null;
+        } catch (Throwable failure) {
+            return failure;
+        }
+    }
+
+    private void blame(List<Event> part, Throwable thrown) {
+        int index = thrown instanceof BatchFailedException named ? named.indexIn(part) : -1;
+        Throwable cause = thrown instanceof BatchFailedException named ? named.reason() : thrown;
+        if (index >= 0) {
+            // A handler that always names its last event would otherwise get ever shorter lists.
+            step = failure == null ? step : 1;
+            fail(done + index, 1, cause);
+        } else if (part.size() == 1 || thrown instanceof ReturnException || thrown instanceof RetryException) {
+            fail(done, part.size(), cause);
+        } else {
+            Connection.LOG.log(
+                    System.Logger.Level.WARNING,
+                    "A batch has failed, so its events are handled one by one: first=" + part.get(0) + " events="
+                            + part.size(),
+                    thrown);
+            step = 1;
+        }
+    }
+
+    private void fail(int index, int count, Throwable why) {
+        end = index;
+        failed = count;
+        failure = why;
+    }
+
+    void settle(WorkerListener listener) throws InterruptedException {
+        claim.acknowledge(events.subList(0, done));
+        int next = done;
+        if (failure != null && done == end) {
+            List<Event> culprits = events.subList(done, done + failed);
+            boolean isReturned = failure instanceof ReturnException;
+            // A batch that was interrupted names no event. When its lease has run out, its events come one to a claim.
+            if (failed == 1 || !lease.isLost()) {
+                claim.fail(culprits, failure);
+            }
+            if (!isReturned) {
+                listener.onFailure(culprits.get(0), failure);
+            }
+            next += failed;
+        }
+        claim.giveBack(events.subList(next, events.size()));
+    }
+}

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** Chooses jobs of a group. Each {@code with} method returns a narrower copy. */
+public final class JobFilter {
+    private final Job.@Nullable State state;
+    private final Map<String, Object> members;
+
+    private JobFilter(Job.@Nullable State state, Map<String, Object> members) {
+        this.state = state;
+        this.members = members;
+    }
+
+    /** All jobs in this state. */
+    public static JobFilter in(Job.State state) {
+        return new JobFilter(state, Map.of("state", state.wireName()));
+    }
+
+    /** One job, to retry or skip it. A {@link Receipt} and an {@link Event} have these numbers. */
+    public static JobFilter at(int partition, long offset) {
+        Require.that(partition >= 0 && offset >= 0, "A partition and an offset must not be negative.");
+        return new JobFilter(null, Map.of("jobs", List.of(Map.of("partition_id", partition, "offset", offset))));
+    }
+
+    /** Only the jobs with exactly this key. */
+    public JobFilter withKey(String key) {
+        return with("key", key);
+    }
+
+    /** Only the jobs whose reason contains this text. */
+    public JobFilter withReason(String part) {
+        return with("reason", part);
+    }
+
+    private JobFilter with(String name, String value) {
+        // An empty value is usually a missing one, and must not choose all jobs.
+        Require.that(!Objects.requireNonNull(value, name).isEmpty(), "The " + name + " must not be empty.");
+        Map<String, Object> more = new LinkedHashMap<>(members);
+        more.put(name, value);
+        return new JobFilter(state("narrowed"), more);
+    }
+
+    Job.State state(String toBe) {
+        if (state == null) {
+            throw new IllegalArgumentException("Only a filter from JobFilter.in can be " + toBe + ".");
+        }
+        return state;
+    }
+
+    Map<String, Object> members() {
+        return members;
+    }
+
+    @Override
+    public String toString() {
+        return "JobFilter" + members;
+    }
+}

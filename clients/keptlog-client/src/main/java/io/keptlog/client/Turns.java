@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import java.time.Duration;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides when the threads of one worker may claim and handle events: not while it is paused or stopped, and only one of them while it has an
+ * event whose lease had run out. That event may have killed its last worker, and must not take others along again. Thread-safe.
+ */
+final class Turns {
+    /** How long a thread that must run alone waits for the requests of the others. A stalled partition may hold them for minutes. */
+    private static final Duration REQUESTS_MAX = Duration.ofSeconds(5);
+
+    /** No monitor, because before Java 24 a virtual thread that waits in one keeps its carrier. */
+    private final Lock lock = new ReentrantLock();
+
+    private final Condition mayClaim = lock.newCondition();
+    private final Condition fewerBusy = lock.newCondition();
+    private volatile boolean paused;
+    private volatile boolean stopped;
+    private volatile @Nullable Thread alone;
+    /** Threads that are between the start of a claim and its last reply. */
+    private int active;
+    /** Those of them that may call the handler. */
+    private int handling;
+
+    /** Waits until this thread may claim. Unless it returns false, because the worker has stopped, {@link #end} must follow. */
+    boolean begin() throws InterruptedException {
+        lock.lock();
+        try {
+            while (!stopped && !mayStart()) {
+                // A pause lasts until the application ends it.
+                mayClaim.await();
+            }
+            active += stopped ? 0 : 1;
+            return !stopped;
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    void end() {
+        change(fewerBusy, () -> active--);
+    }
+
+    /** Whether this thread may call the handler once more. */
+    boolean mayStart() {
+        Thread only = alone;
+        return !stopped && !paused && (only == null || only.equals(Thread.currentThread()));
+    }
+
+    /**
+     * Returns whether this thread may handle its claim; then {@link #endHandling} must follow. If the claim must run alone, it first waits until
+     * the other threads hold no events.
+     */
+    boolean beginHandling(boolean mustRunAlone) throws InterruptedException {
+        if (!mustRunAlone) {
+            share();
+        }
+        lock.lock();
+        try {
+            if (mustRunAlone && mayStart()) {
+                awaitTheOthers();
+            }
+            boolean allowed = mayStart();
+            handling += allowed ? 1 : 0;
+            return allowed;
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    private void awaitTheOthers() throws InterruptedException {
+        long leftNanos = alone == null ? REQUESTS_MAX.toNanos() : 0;
+        alone = Thread.currentThread();
+        // The handlers' own timeout limits this wait.
+        while (handling > 0 && mayStart()) {
+            fewerBusy.await();
+        }
+        while (active > 1 && mayStart() && leftNanos > 0) {
+            leftNanos = fewerBusy.awaitNanos(leftNanos);
+        }
+    }
+
+    void endHandling() {
+        change(fewerBusy, () -> handling--);
+    }
+
+    /** Lets the other threads go on. A thread stays alone until it gets an ordinary claim or none, so that they are stopped once for a series. */
+    void share() {
+        if (Thread.currentThread().equals(alone)) {
+            change(mayClaim, () -> alone = null);
+        }
+    }
+
+    void setPaused(boolean paused) {
+        changeForAll(() -> this.paused = paused);
+    }
+
+    boolean isPaused() {
+        return paused;
+    }
+
+    void stop() {
+        changeForAll(() -> stopped = true);
+    }
+
+    private void changeForAll(Runnable change) {
+        change(mayClaim, () -> {
+            change.run();
+            fewerBusy.signalAll();
+        });
+    }
+
+    private void change(Condition affected, Runnable change) {
+        lock.lock();
+        try {
+            change.run();
+            affected.signalAll();
+        } finally {
+            lock.unlock();
+        }
+    }
+}
