@@ -76,10 +76,9 @@ class DocumentedBlocksTest {
                     "packages a copy, and runs its jar"),
             new Line(
                     "docs/spring.md",
-                    "mvn -DskipTests install",
+                    "mvn -Pclients -DskipTests install",
                     "checks/starter.py",
-                    "installs the jar that is already built"),
-            new Line("docs/spring.md", "mvn -f clients", "checks/starter.py", "with the tests"),
+                    "installs the jar that is already built, and the libraries with their tests"),
             new Line(
                     "docs/api.md",
                     "target/contract/venv/bin/openapi-generator-cli generate -g java",

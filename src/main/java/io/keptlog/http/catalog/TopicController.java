@@ -57,7 +57,7 @@ import tools.jackson.databind.JsonNode;
 @RestController
 @RequestMapping("/streams/{stream_id}/topics")
 public class TopicController {
-    private static final String NOT_COMPRESSED = "none or gzip. It is only remembered: messages are never compressed.";
+    private static final String NOT_COMPRESSED = "none or gzip. It is only remembered; stored_compression compresses.";
 
     private static final String EXPIRY = "message_expiry";
 
