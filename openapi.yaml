@@ -5119,7 +5119,7 @@ components:
           type:
           - string
           - "null"
-          description: "none or gzip. It is only remembered; stored_compression compresses."
+          description: none or gzip. It is only remembered; stored_compression compresses.
           example: none
         max_topic_size:
           type:
@@ -7291,7 +7291,7 @@ components:
           type:
           - string
           - "null"
-          description: "none or gzip. It is only remembered; stored_compression compresses."
+          description: none or gzip. It is only remembered; stored_compression compresses.
           example: none
         max_topic_size:
           description: "Bytes or a size. 0: the server's default."
