@@ -30,8 +30,8 @@ public class BatchFailedException extends RuntimeException {
         this.index = index;
     }
 
-    /** Negative if it names none of these. */
-    int indexIn(List<Event> events) {
+    /** The position of the failed event in the list that the handler has got, or a negative number if it is not there. */
+    public int indexIn(List<Event> events) {
         return event != null ? events.indexOf(event) : index < events.size() ? index : -1;
     }
 

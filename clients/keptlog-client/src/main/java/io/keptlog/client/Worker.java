@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Handles the events of a topic together with the other workers of its group, in any number of processes. Each of its threads claims events,
  * calls the handler, and acknowledges or releases them; leases are extended meanwhile. The group's {@code order} decides what may run in
- * parallel: by default, everything but the events of one key. A group that does not exist at the start is created with the default options.
+ * parallel: by default, everything but the events of one key. A group that does not exist at the start is created.
  * <p>An event whose lease has run out may have killed its last worker, so it runs alone: the other threads wait until it is done.
  * <p>A worker outlasts restarts and failovers. Its threads keep the JVM alive until it is closed. Thread-safe.
  */
@@ -83,7 +83,9 @@ public final class Worker implements AutoCloseable {
         createGroup = Request.json(
                 "POST",
                 settings.topicPath + "/consumer-groups",
-                Map.of("name", settings.group),
+                settings.groupOptions.isEmpty()
+                        ? Map.of("name", settings.group)
+                        : Map.of("name", settings.group, "options", settings.groupOptions),
                 connection.requestTimeout());
         threads = settings.threadFactory == null
                 ? new NamedThreads("keptlog-worker-" + settings.group, false)
@@ -306,6 +308,7 @@ public final class Worker implements AutoCloseable {
         private @Nullable ThreadFactory threadFactory;
         private String lease = "";
         private String partition = "";
+        private Map<String, String> groupOptions = Map.of();
         private Duration handlerTimeout = Duration.ofHours(1);
         private Duration shutdownTimeout = Duration.ofSeconds(30);
         private WorkerListener listener = new WorkerListener() {};
@@ -338,6 +341,12 @@ public final class Worker implements AutoCloseable {
                     lease.compareTo(Duration.ofSeconds(1)) >= 0 && lease.compareTo(Duration.ofHours(1)) <= 0,
                     "lease must be from 1 s to 1 h, not " + lease + ".");
             this.lease = "&lease=" + lease.toMillis() + "ms";
+            return this;
+        }
+
+        /** Options such as {@code start}, in case the worker has to create its group. That then needs {@code manage_topic}. */
+        public Builder groupOptions(Map<String, String> options) {
+            groupOptions = Map.copyOf(options);
             return this;
         }
 
