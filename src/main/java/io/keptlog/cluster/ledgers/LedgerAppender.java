@@ -300,7 +300,7 @@ final class LedgerAppender implements AddEntryCallback {
                 long time = appendTimeMicros();
                 if (batch.isRepeatable()) {
                     ProducerVerdict verdict =
-                            (key == null ? submittedProducers : confirmedProducers).decide(batch, time);
+                            (key == null ? submittedProducers : confirmedProducers).decide(batch, nowMicros());
                     if (!verdict.isNew()) {
                         requireConfirmed(verdict, deadline);
                         return new Submission(null, 0, verdict);
@@ -327,7 +327,11 @@ final class LedgerAppender implements AddEntryCallback {
     }
 
     private long appendTimeMicros() {
-        return Math.max(ChronoUnit.MICROS.between(Instant.EPOCH, clock.instant()), submitted.lastAppendTimeMicros());
+        return Math.max(nowMicros(), submitted.lastAppendTimeMicros());
+    }
+
+    private long nowMicros() {
+        return ChronoUnit.MICROS.between(Instant.EPOCH, clock.instant());
     }
 
     private SharedFrame sharedWithRoomFor(int bytes) {

@@ -14,6 +14,7 @@ import io.keptlog.domain.DepthReport.DepthRange;
 import io.keptlog.domain.DepthReport.EntryPlace;
 import io.keptlog.domain.DepthReport.RepairReport;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Limits;
 import io.keptlog.storage.frame.FrameHeader;
 import java.time.Duration;
 import java.time.Instant;
@@ -132,7 +133,7 @@ final class ReplicaRepair {
                 for (EntryCopies one : read(ledger, entry, end, incarnation)) {
                     FrameHeader header = one.header();
                     if (header != null) {
-                        if (ledger.open() && header.appendTimeMicros() > settledMicros) {
+                        if (ledger.open() && isYoung(header, settledMicros)) {
                             return report(ledgers, incarnation, found, null);
                         }
                         step = Math.clamp(BYTES_AT_ONCE / header.frameLength(), 1, ENTRIES_AT_ONCE_MAX);
@@ -146,6 +147,13 @@ final class ReplicaRepair {
             }
         }
         return report(ledgers, incarnation, found, null);
+    }
+
+    /** An entry from the future was dated by a clock that was ahead, and would not be checked until that time has come. */
+    private boolean isYoung(FrameHeader header, long settledMicros) {
+        long youngMicros = header.appendTimeMicros() - settledMicros;
+        return youngMicros > 0
+                && youngMicros <= TimeUnit.MICROSECONDS.convert(settled.plusSeconds(Limits.CLOCKS_APART_MAX_SECONDS));
     }
 
     /** Estimates how many of the remaining entries are old enough, because the others would be read in vain. */

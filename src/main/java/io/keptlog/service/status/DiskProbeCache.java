@@ -78,7 +78,7 @@ public final class DiskProbeCache {
         DiskProbeResult seen = last;
         if (probe != null
                 && seen != null
-                && Duration.between(seen.time(), clock.instant()).compareTo(EVERY) > 0
+                && Duration.between(seen.time(), clock.instant()).abs().compareTo(EVERY) > 0
                 && probing.tryLock()) {
             try {
                 last = probe.get();

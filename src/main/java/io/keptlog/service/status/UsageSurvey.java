@@ -117,7 +117,8 @@ public final class UsageSurvey {
                 .toList();
         var usage = new Usage(topics, consumers(shares));
         endOffsets = ends;
-        newSinceMicros = Math.max(newSinceMicros, beganMicros - CREATION_MAX_MICROS);
+        // Not beyond now, where a clock that was ahead has left it.
+        newSinceMicros = Math.clamp(newSinceMicros, beganMicros - CREATION_MAX_MICROS, beganMicros);
         return usage;
     }
 

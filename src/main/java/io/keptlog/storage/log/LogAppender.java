@@ -127,7 +127,7 @@ final class LogAppender implements SyncTarget {
         while (true) {
             log.requireWritable();
             Tail tail = log.end();
-            ProducerVerdict known = producers.check(batch, tail);
+            ProducerVerdict known = producers.check(batch);
             if (known != null) {
                 return known.isDuplicate()
                         ? new Attempt(new Appended(known.baseOffset(), known.endOffset(), known.epoch(), true, this), 0)

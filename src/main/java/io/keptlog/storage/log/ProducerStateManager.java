@@ -94,12 +94,11 @@ final class ProducerStateManager {
      * @throws KeptlogException SEQUENCE_GAP, PRODUCER_FENCED, IDEMPOTENCY_KEY_REUSED: not stored
      */
     @Nullable
-    ProducerVerdict check(MessageBatch batch, Tail tail) {
+    ProducerVerdict check(MessageBatch batch) {
         if (!batch.isRepeatable()) {
             return null;
         }
-        long time = Math.max(tail.chain().lastAppendTimeMicros(), context.nowMicros());
-        ProducerVerdict verdict = states.decide(batch, time);
+        ProducerVerdict verdict = states.decide(batch, context.nowMicros());
         return verdict.isNew() ? null : verdict;
     }
 

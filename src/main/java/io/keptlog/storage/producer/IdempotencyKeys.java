@@ -83,7 +83,8 @@ public final class IdempotencyKeys {
         var copy = new ArrayList<>(blocks);
         if (!copy.isEmpty() && !copy.getLast().isFull()) {
             KeyBlock last = copy.removeLast();
-            copy.add(last.from(copy.isEmpty() ? last.countBefore(last.millis(last.size() - 1) - windowMillis()) : 0));
+            long since = memory.notAfterNow(last.millis(last.size() - 1)) - windowMillis();
+            copy.add(last.from(copy.isEmpty() ? last.countBefore(since) : 0));
         }
         return new Snapshot(copy, windowSeconds, droppedMillis);
     }
@@ -128,7 +129,7 @@ public final class IdempotencyKeys {
 
     private void forgetMoved(long nowMillis) {
         while (moved.size() > MOVED_MAX
-                || (!moved.isEmpty() && moved.firstEntry().getValue() < nowMillis - MOVED_MILLIS)) {
+                || (!moved.isEmpty() && Math.abs(nowMillis - moved.firstEntry().getValue()) > MOVED_MILLIS)) {
             moved.pollFirstEntry();
         }
     }
@@ -156,11 +157,18 @@ public final class IdempotencyKeys {
 
     /** Adds the key of a frame that is in the log. */
     void applied(IdempotencyKey key, FrameHeader frame) {
-        long now = TimeUnit.MICROSECONDS.toMillis(frame.appendTimeMicros());
+        long now = memory.notAfterNow(TimeUnit.MICROSECONDS.toMillis(frame.appendTimeMicros()));
         if (add(key, frame, now)) {
             // Without this object's lock, because that takes those of other partitions.
             memory.makeRoom(now);
         }
+    }
+
+    /** See {@link KeyMemory#notAfterNow}. */
+    long notAfterNowMicros(long appendMicros) {
+        long millis = TimeUnit.MICROSECONDS.toMillis(appendMicros);
+        long limited = memory.notAfterNow(millis);
+        return limited == millis ? appendMicros : TimeUnit.MILLISECONDS.toMicros(limited);
     }
 
     /** Returns whether it needs more memory now. */
@@ -214,7 +222,6 @@ public final class IdempotencyKeys {
         if (!blocks.isEmpty()) {
             KeyBlock oldest = blocks.getFirst();
             int keys = blocks.size() > 1 ? oldest.size() : Math.ceilDiv(oldest.size(), 2);
-            droppedMillis = oldest.millis(keys - 1);
             removeFirst(keys);
             memory.dropped(keys);
         }
@@ -224,6 +231,8 @@ public final class IdempotencyKeys {
     /** @param keys all of the first block, or some of the only one */
     private void removeFirst(int keys) {
         KeyBlock oldest = blocks.removeFirst();
+        // Also for keys that have expired: the clock that says so may be ahead, and then the reach must not claim them.
+        droppedMillis = oldest.millis(keys - 1);
         first += keys;
         if (keys < oldest.size()) {
             blocks.add(oldest.from(keys));
@@ -275,7 +284,7 @@ public final class IdempotencyKeys {
         }
     }
 
-    /** The append time of the newest key that was dropped before its window had ended; 0 if none was. */
+    /** The append time of the newest key whose memory was freed; 0 if there is none. */
     public synchronized long droppedMicros() {
         return TimeUnit.MILLISECONDS.toMicros(droppedMillis);
     }

@@ -2,6 +2,7 @@
 package io.keptlog.storage.producer;
 
 import io.keptlog.domain.HeapBudget;
+import java.time.InstantSource;
 import java.util.Comparator;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -15,15 +16,18 @@ import java.util.concurrent.atomic.AtomicLong;
  */
 public final class KeyMemory {
     /** All stores of a process share it, as they share the heap. */
-    public static final KeyMemory OF_HEAP = new KeyMemory(HeapBudget.ofNode().bytes(HeapBudget.Share.IDEMPOTENCY_KEYS));
+    public static final KeyMemory OF_HEAP =
+            new KeyMemory(HeapBudget.ofNode().bytes(HeapBudget.Share.IDEMPOTENCY_KEYS), InstantSource.system());
 
     private final long maxBytes;
+    private final InstantSource clock;
     private final Set<IdempotencyKeys> holders = ConcurrentHashMap.newKeySet();
     private final AtomicLong bytes = new AtomicLong();
     private final AtomicLong dropped = new AtomicLong();
     private final AtomicBoolean makingRoom = new AtomicBoolean();
 
-    KeyMemory(long maxBytes) {
+    KeyMemory(long maxBytes, InstantSource clock) {
+        this.clock = clock;
         this.maxBytes = maxBytes;
     }
 
@@ -51,6 +55,14 @@ public final class KeyMemory {
                 .filter(IdempotencyKeys::hasWindow)
                 .mapToLong(keys -> keys.reachMillis(nowMillis))
                 .min();
+    }
+
+    /**
+     * The time by which to forget when a frame with this append time is stored. After one append while the clock was ahead, all frames of that
+     * partition are dated in the future, and must not make anything expire.
+     */
+    long notAfterNow(long appendMillis) {
+        return Math.min(appendMillis, clock.millis());
     }
 
     void changed(IdempotencyKeys holder, long bytesBefore, long bytesNow) {

@@ -14,8 +14,8 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The state of one partition's idempotent producers and its {@link IdempotencyKeys}, which recognises batches that are sent again. It depends only on the batches in the log
- * and their order, so it can be restored from the log, or from a snapshot and the frames after it.
+ * The state of one partition's idempotent producers and its {@link IdempotencyKeys}, which recognises batches that are sent again. Apart from what has expired, it depends only on the
+ * batches in the log and their order, so it can be restored from the log, or from a snapshot and the frames after it.
  * <p>Not thread-safe: call it under the lock that orders the partition's appends. It changes only by {@link #applied}, after a successful
  * write, so a batch whose write failed is new when it is sent again.
  * <p>Forgets producers that have not appended for {@link #PRODUCER_EXPIRY_SECONDS}, and the least recent ones when there are more than
@@ -59,7 +59,7 @@ public final class ProducerStates {
     /**
      * Decides what to do with any batch.
      *
-     * @param nowMicros append time that the batch would get
+     * @param nowMicros by the server's clock. The append time that the batch would get may be far ahead of it
      * @throws KeptlogException SEQUENCE_GAP, PRODUCER_FENCED, IDEMPOTENCY_KEY_REUSED, TRANSIENT_NOT_ACCEPTED: the batch must not be appended
      */
     public ProducerVerdict decide(MessageBatch batch, long nowMicros) {
@@ -74,7 +74,7 @@ public final class ProducerStates {
     /**
      * Decides what to do with a batch. An unknown producer, or one with a newer epoch, may start at any sequence number.
      *
-     * @param nowMicros append time that the batch would get
+     * @param nowMicros by the server's clock. The append time that the batch would get may be far ahead of it
      * @throws KeptlogException SEQUENCE_GAP, PRODUCER_FENCED: the batch must not be appended
      */
     public ProducerVerdict decide(ProducerStamp stamp, int count, long nowMicros) {
@@ -104,7 +104,7 @@ public final class ProducerStates {
      * @param epoch the log's epoch when the batch was written
      */
     public void applied(ProducerStamp stamp, int count, long baseOffset, long epoch, long appendMicros) {
-        forgetExpired(appendMicros);
+        forgetExpired(keys.notAfterNowMicros(appendMicros));
         var run = new StoredRun(stamp.sequence(), stamp.sequence() + count, baseOffset, baseOffset + count, epoch);
         // Removed and added again, so that the map keeps the order of the last appends.
         ProducerState before = states.remove(stamp.producerId());

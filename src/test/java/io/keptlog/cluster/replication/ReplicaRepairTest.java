@@ -428,6 +428,16 @@ class ReplicaRepairTest {
     }
 
     @Test
+    void entriesThatWereWrittenWhileTheClockWasAheadAreChecked() {
+        repair = new ReplicaRepair(
+                broker.client, InstantSource.fixed(Instant.now().minusSeconds(7_200)), SETTLED, bytes -> {});
+        LedgerLog log = broker.create(spec, POLICY);
+        append(log, "ahead", 5);
+        awaitAllCopies(log);
+        assertThat(check(EntryPlace.FIRST, ALL).entries()).isPositive();
+    }
+
+    @Test
     void aDecommissionCheckNamesTheStreamsThatNeedTheBookieAndTheLedgersWithTheirLastCopiesThere() {
         LedgerLog log = broker.create(spec, POLICY);
         append(log, "kept", 3);

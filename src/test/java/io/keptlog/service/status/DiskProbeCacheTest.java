@@ -47,6 +47,14 @@ class DiskProbeCacheTest {
     }
 
     @Test
+    void aResultFromTheFutureIsNotFresh() {
+        DiskProbeCache watch = new DiskProbeCache(Optional.of(this::probe), now::get);
+        watch.awaitFirst(LONG);
+        now.set(now.get().minusSeconds(7_200));
+        assertThat(watch.fresh().orElseThrow().tookMicros()).isEqualTo(2);
+    }
+
+    @Test
     void aSlowDiskDelaysNobody() {
         DiskProbeCache watch = new DiskProbeCache(Optional.of(this::slowProbe), now::get);
         watch.awaitFirst(Duration.ofMillis(1));

@@ -65,6 +65,17 @@ class UsageSurveyTest {
     }
 
     @Test
+    void aNewTopicIsCountedFromItsFirstMessageAfterTheClockWasAhead() {
+        server.passes(Duration.ofHours(2));
+        assertThat(survey.count().topics()).isEmpty();
+        server.passes(Duration.ofHours(-2));
+        assertThat(survey.count().topics()).isEmpty();
+        server.aTopic(1, Map.of());
+        server.produce("a", "b");
+        assertThat(survey.count().topics()).map(Usage.Topic::appended).containsExactly(2L);
+    }
+
+    @Test
     void metersFollowATopicAndGoWithIt() {
         var registry = new SimpleMeterRegistry();
         var meters = new UsageMeters(registry);

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.storage.frame.FrameHeader;
+import java.time.Instant;
+import java.time.InstantSource;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -17,6 +19,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class IdempotencyKeysTest {
     private static final int WINDOW_SECONDS = 100;
     private static final long START_MILLIS = 1_800_000_000_000L;
+    private static final InstantSource NEVER_BEHIND = InstantSource.fixed(Instant.ofEpochMilli(2 * START_MILLIS));
 
     private final Map<Long, byte[]> saved = new HashMap<>();
     private int saves;
@@ -77,7 +80,7 @@ class IdempotencyKeysTest {
     @ValueSource(longs = {1, 2, 3})
     void exactlyTheKeysWithinTheWindowAreFoundAlsoAfterSnapshots(long seed) {
         var random = new Random(seed);
-        var memory = new KeyMemory(Long.MAX_VALUE);
+        var memory = new KeyMemory(Long.MAX_VALUE, NEVER_BEHIND);
         IdempotencyKeys keys = opened(memory);
         Map<Long, long[]> offsetAndTime = new HashMap<>();
         long now = 0;
@@ -100,14 +103,14 @@ class IdempotencyKeysTest {
                 offsetAndTime.put(number, new long[] {offset, now});
             }
         }
-        assertThat(keys.droppedMicros()).isZero();
+        assertThat(keys.reachMillis(START_MILLIS + now)).isEqualTo(WINDOW_SECONDS * 1_000L);
         keys.close();
         assertThat(memory.bytes()).isZero();
     }
 
     @Test
     void aMillionKeysFitInto64MegabytesAndEachFullBlockIsSavedOnce() {
-        var memory = new KeyMemory(64_000_000);
+        var memory = new KeyMemory(64_000_000, NEVER_BEHIND);
         IdempotencyKeys keys = opened(memory);
         for (int i = 0; i < 1_000_000; i++) {
             add(keys, i, i, 0);
@@ -125,7 +128,7 @@ class IdempotencyKeysTest {
 
     @Test
     void aBusyPartitionShortensOnlyItsOwnWindowAndSaysHowFarItReaches() {
-        var memory = new KeyMemory(1 << 20);
+        var memory = new KeyMemory(1 << 20, NEVER_BEHIND);
         IdempotencyKeys quiet = opened(memory);
         IdempotencyKeys busy = opened(memory);
         add(quiet, 0, 0, 0);
@@ -146,15 +149,41 @@ class IdempotencyKeysTest {
 
     @Test
     void aPartitionThatWasOnlyLookedIntoDoesNotShortenTheReach() {
-        var memory = new KeyMemory(1 << 20);
+        var memory = new KeyMemory(1 << 20, NEVER_BEHIND);
         add(opened(memory), 0, 0, 0);
         var unused = opened(memory).decide(key(1), true, START_MILLIS * 1_000);
         assertThat(memory.shortestReachMillis(START_MILLIS)).hasValue(WINDOW_SECONDS * 1_000L);
     }
 
     @Test
+    void aPartitionThatIsDatedInTheFutureDoesNotExpireTheKeysOfOthers() {
+        var memory = new KeyMemory(1 << 20, InstantSource.fixed(Instant.ofEpochMilli(START_MILLIS)));
+        IdempotencyKeys quiet = opened(memory);
+        add(quiet, 0, 0, 0);
+        fill(opened(memory), 7_200_000);
+        assertThat(memory.droppedKeys()).isPositive();
+        assertThat(find(quiet, 0, 0)).isZero();
+    }
+
+    @Test
+    void theReachAdmitsKeysThatExpiredWhileTheClockWasAhead() {
+        var memory = new KeyMemory(1 << 20, NEVER_BEHIND);
+        IdempotencyKeys quiet = opened(memory);
+        add(quiet, 0, 0, 0);
+        fill(opened(memory), 7_200_000);
+        assertThat(find(quiet, 0, 5_000)).isEqualTo(-1);
+        assertThat(quiet.reachMillis(START_MILLIS + 5_000)).isEqualTo(5_000);
+    }
+
+    private static void fill(IdempotencyKeys keys, long millis) {
+        for (int i = 0; i < 50_000; i++) {
+            add(keys, i, i, millis);
+        }
+    }
+
+    @Test
     void expiredKeysOfAnIdlePartitionMakeRoomFirst() {
-        var memory = new KeyMemory(1 << 20);
+        var memory = new KeyMemory(1 << 20, NEVER_BEHIND);
         for (int round = 0; round < 3; round++) {
             IdempotencyKeys keys = opened(memory);
             for (int i = 0; i < 12_000; i++) {

@@ -14,7 +14,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class ProducerStatesTest {
-    private static final long NOW = 1_800_000_000_000_000L;
+    private static final long NOW = 1_700_000_000_000_000L;
     private static final long WEEK = ProducerStates.PRODUCER_EXPIRY_SECONDS * 1_000_000L;
 
     private final ProducerStates states = new ProducerStates();
