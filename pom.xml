@@ -115,6 +115,30 @@
   </dependencyManagement>
 
   <dependencies>
+    <!-- The POMs of springdoc and Pulsar import these lists, and would ask other repositories for them first. Named here, ahead of all
+         others, they come from Central. They add nothing to a class path; checks/central.sh finds new cases. -->
+    <dependency>
+      <groupId>org.neo4j.bolt</groupId>
+      <artifactId>neo4j-bolt-connection-bom</artifactId>
+      <version>11.0.2</version>
+      <type>pom</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.opentelemetry</groupId>
+      <artifactId>opentelemetry-bom</artifactId>
+      <version>1.41.0</version>
+      <type>pom</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.opentelemetry</groupId>
+      <artifactId>opentelemetry-bom-alpha</artifactId>
+      <version>1.41.0-alpha</version>
+      <type>pom</type>
+      <scope>test</scope>
+    </dependency>
+
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-starter-webmvc</artifactId>
