@@ -49,6 +49,10 @@ public class FileStoreConfiguration {
     @Bean
     @DependsOn("recentLog")
     DataDirectory dataDirectory(FileLayer files, KeptlogProperties properties, InstantSource clock) {
+        KeptlogProperties.Archiving archive = properties.archive();
+        if (archive.url() != null) {
+            new EmptyStart(files, properties.dataDir(), archive.url(), archive.onEmpty(), clock).run();
+        }
         return DataDirectory.open(files, properties.dataDir(), clock);
     }
 

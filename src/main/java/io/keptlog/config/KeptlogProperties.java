@@ -139,6 +139,7 @@ public record KeptlogProperties(
      * @param singleWriter accepts a store without conditional writes; then you must make sure that only one server writes there
      * @param verifyRate bytes per second at which the archive is read back; 0 turns that off
      * @param verifyEvery time between two such passes
+     * @param onEmpty what a new data directory does if the archive has commits: refuse to start, restore it and take over, or start empty
      */
     public record Archiving(
             @Nullable String url,
@@ -148,7 +149,15 @@ public record KeptlogProperties(
             @DefaultValue("30s") Duration writeTimeout,
             @DefaultValue("false") boolean singleWriter,
             @DefaultValue("4MB") DataSize verifyRate,
-            @DefaultValue("7d") Duration verifyEvery) {
+            @DefaultValue("7d") Duration verifyEvery,
+            @DefaultValue("refuse") OnEmpty onEmpty) {
+        public enum OnEmpty {
+            REFUSE,
+            /** Takes the archive over. */
+            RESTORE,
+            START
+        }
+
         public Archiving {
             try {
                 var unused = url == null ? null : ArchiveUrl.parse(url);

@@ -2,10 +2,11 @@
 package io.keptlog.domain;
 
 import java.time.Instant;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Damage that recovery found, and how it was handled. The ends of ranges are exclusive; −1 where a range does not apply. Reports are stored as
+ * Damage that recovery found and how it was handled, or a restore. The ends of ranges are exclusive; −1 where a range does not apply. Reports are stored as
  * JSON: the names of the components must not change.
  *
  * @param partition null if the report is about a journal or the data directory
@@ -13,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param acknowledgedPossible whether the range may contain data that was acknowledged as persisted
  * @param quarantineFile the file that keeps the bytes, relative to the data directory, or null
  * @param detail one sentence for people
+ * @param restore null unless the report is about a restore
  */
 public record RecoveryReport(
         Instant time,
@@ -26,7 +28,57 @@ public record RecoveryReport(
         long toPosition,
         boolean acknowledgedPossible,
         @Nullable String quarantineFile,
-        String detail) {
+        String detail,
+        @Nullable Restored restore) {
+
+    /** About damage. */
+    public RecoveryReport(
+            Instant time,
+            @Nullable PartitionRef partition,
+            long incarnation,
+            Found found,
+            Action action,
+            long fromOffset,
+            long toOffset,
+            long fromPosition,
+            long toPosition,
+            boolean acknowledgedPossible,
+            @Nullable String quarantineFile,
+            String detail) {
+        this(
+                time,
+                partition,
+                incarnation,
+                found,
+                action,
+                fromOffset,
+                toOffset,
+                fromPosition,
+                toPosition,
+                acknowledgedPossible,
+                quarantineFile,
+                detail,
+                null);
+    }
+
+    public static RecoveryReport of(Instant time, Restored restore, String detail) {
+        return new RecoveryReport(
+                time, null, 0, Found.EARLIER_MOMENT, Action.RESTORED, -1, -1, -1, -1, true, null, detail, restore);
+    }
+
+    /**
+     * The state that a restore has brought back.
+     *
+     * @param moment by the clock of the server that made the commit
+     */
+    public record Restored(Instant moment, long commit, boolean tookOver, List<End> ends) {
+        /** Messages that were written from this offset on are missing, and new ones get the same offsets. */
+        public record End(PartitionRef partition, long incarnation, long offset) {}
+
+        public Restored {
+            ends = List.copyOf(ends);
+        }
+    }
 
     /** Whether acknowledged data may be lost, or is not available until somebody acts. */
     public boolean needsAttention() {
@@ -52,7 +104,9 @@ public record RecoveryReport(
         OFFSET_BEYOND_END,
         READ_ERROR,
         /** The saved state of idempotent producers was unusable, and some of the frames to restore it from are deleted. */
-        FORGOTTEN_PRODUCERS
+        FORGOTTEN_PRODUCERS,
+        /** The whole store comes from an archive, and lacks what was written after that moment. */
+        EARLIER_MOMENT
     }
 
     public enum Action {
@@ -64,7 +118,8 @@ public record RecoveryReport(
         REPAIRED,
         /** Nothing was changed. */
         REPORTED,
-        READ_ONLY
+        READ_ONLY,
+        RESTORED
     }
 
     /**
@@ -76,6 +131,17 @@ public record RecoveryReport(
     public record KeptReport(long id, RecoveryReport report, @Nullable Instant resolved) {
         public boolean isOpen() {
             return resolved == null && report.needsAttention();
+        }
+
+        /** Where the partition ended, if this is the report of a restore that brought it back, and nobody has resolved it yet. */
+        public Restored.@Nullable End openRestoreOf(PartitionSpec spec) {
+            Restored restore = report.restore();
+            return restore == null || !isOpen()
+                    ? null
+                    : restore.ends().stream()
+                            .filter(end -> end.incarnation() == spec.incarnation())
+                            .findFirst()
+                            .orElse(null);
         }
 
         /** Whether settings or consumer offsets that protect this partition's messages may be lost, and nobody has checked them yet. */

@@ -154,7 +154,7 @@ final class Machine implements AutoCloseable {
                 .noneMatch(finding -> finding.severity() == Verifier.Finding.Severity.DAMAGE);
         try (var node = new StoreNode(files, DATA)) {
             assertThat(node.store.faults()).isEmpty();
-            assertThat(node.reports.list()).allMatch(report -> mayReport);
+            assertThat(node.reports.list()).allMatch(report -> mayReport || report.restore() != null);
             return Contents.of(node);
         }
     }

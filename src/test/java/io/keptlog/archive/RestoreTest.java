@@ -101,6 +101,28 @@ class RestoreTest {
     }
 
     @Test
+    void theRestoredServerReportsTheMomentAndWhereEachPartitionEnded() throws IOException {
+        machine.append(0, 3);
+        Machine.restore(store, target, ALL);
+
+        try (var restored = new Machine(store, target.powerCut(new Random(1)))) {
+            assertThat(restored.node.reports.kept()).singleElement().satisfies(kept -> {
+                assertThat(kept.isOpen()).isTrue();
+                assertThat(kept.report().detail()).contains("written after " + machine.now.get(), "Retention keeps");
+                assertThat(kept.report().restore().moment()).isEqualTo(machine.now.get());
+                assertThat(kept.report().restore().commit()).isEqualTo(3);
+                assertThat(kept.report().restore().ends())
+                        .hasSize(2)
+                        .allMatch(end -> end.offset()
+                                == commits.getLast()
+                                        .messages()
+                                        .get(end.partition())
+                                        .size());
+            });
+        }
+    }
+
+    @Test
     void oneTopicComesBackWithoutTheObjectsOfOthers() throws IOException {
         var topic = new RestoreRequest.Topic(new Identifier.Name("s"), new Identifier.Name("t0"));
         List<String> ofOthers = new Commits(store)

@@ -7,60 +7,184 @@ import io.keptlog.archive.format.DataObject;
 import io.keptlog.archive.format.Manifest;
 import io.keptlog.archive.format.Parallel;
 import io.keptlog.archive.store.ObjectStore;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.storage.file.DurableFiles;
+import io.keptlog.storage.file.FileLayer;
+import io.keptlog.storage.log.format.PartitionPaths;
 import io.keptlog.storage.tools.Verifier.ProgressListener;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Collection;
-import java.util.LinkedHashMap;
+import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
 
-/** Fetches the objects that some partitions need, each once and several at a time, and hands their pieces to those partitions. */
-final class Download {
+/**
+ * Brings the partitions in a directory to a commit, and then to later ones. Fetches the objects that have what they lack, each once and several at a
+ * time. For one thread. After an exception, close it; the next aim reads the directory again.
+ */
+final class Download implements AutoCloseable {
     /** Of the heap, for an object and its blocks, and the same again as garbage. */
     private static final long THREAD_BYTES = 48 << 20;
 
+    private static final int NAMED_MAX = 5;
+
     private final ObjectStore store;
+    private final FileLayer files;
+    private final Path root;
     private final ProgressListener progress;
     private final int threads;
-    private final Map<Long, LogAssembly> byCopy = new LinkedHashMap<>();
+    private final Map<Long, LogAssembly> byCopy = new ConcurrentHashMap<>();
+
+    /** Keys of the mixed objects that have nothing more to give. */
+    private final Set<String> used = ConcurrentHashMap.newKeySet();
 
     /** Why objects could not be used, by key. */
     private final Map<String, String> failed = new ConcurrentHashMap<>();
 
-    Download(ObjectStore store, List<LogAssembly> logs, ProgressListener progress) {
+    private String lineage = "";
+
+    /** @param root has the partitions as a data directory does */
+    Download(ObjectStore store, FileLayer files, Path root, ProgressListener progress) {
         this.store = store;
+        this.files = files;
+        this.root = root;
         this.progress = progress;
         this.threads = Math.clamp(Runtime.getRuntime().maxMemory() / THREAD_BYTES, 1, store.parallelism());
-        logs.forEach(log -> byCopy.put(log.log().copy(), log));
     }
 
-    void prepare() throws IOException {
-        progress.begins(
-                byCopy.values().stream().mapToLong(log -> log.log().sizeBytes()).sum());
-        Parallel.forEach(List.copyOf(byCopy.values()), threads, log -> advanced(log.prepare()));
+    /** Makes room for the frames of these logs, and deletes all other partitions. */
+    void aimAt(List<ArchivedLog> logs, String ofLineage) throws IOException {
+        boolean sameLineage = lineage.equals(ofLineage);
+        lineage = ofLineage;
+        failed.clear();
+        Set<Long> copies = logs.stream().map(ArchivedLog::copy).collect(Collectors.toSet());
+        if (!sameLineage || !copies.containsAll(byCopy.keySet())) {
+            byCopy.values().stream()
+                    .filter(log -> !copies.contains(log.log().copy()))
+                    .forEach(LogAssembly::close);
+            byCopy.keySet().retainAll(copies);
+            deleteAllBut(logs.stream().map(ArchivedLog::ref).toList());
+        }
+        Parallel.forEach(logs, threads, log -> {
+            LogAssembly known = byCopy.get(log.copy());
+            if (known == null || !((sameLineage && known.log().equals(log)) || known.advanceTo(log, lineage))) {
+                open(log);
+            }
+        });
+        long total = logs.stream().mapToLong(ArchivedLog::sizeBytes).sum();
+        progress.begins(total);
+        progress.advanced(total - missingBytes());
     }
 
-    /** @param manifest that of the restored commit, or a later one: frames do not move, so its objects serve as well */
-    void fetch(Manifest manifest) throws IOException {
-        List<DataObject> objects = new ArrayList<>();
-        List<ArchivedLog> inMixed = new ArrayList<>();
-        for (ArchivedLog log : manifest.logs().values()) {
-            LogAssembly assembly = byCopy.get(log.copy());
-            if (assembly != null) {
-                log.packs().stream()
-                        .filter(pack -> assembly.lacksAny(pack.extents()))
-                        .forEach(pack -> objects.add(pack.object()));
-                if (assembly.lacksAny(log.unpacked())) {
-                    inMixed.add(log);
-                }
+    private void open(ArchivedLog log) throws IOException {
+        LogAssembly before = byCopy.remove(log.copy());
+        if (before != null) {
+            before.close();
+        }
+        used.clear();
+        byCopy.put(log.copy(), LogAssembly.open(files, root, log, lineage));
+    }
+
+    private void deleteAllBut(List<PartitionRef> refs) throws IOException {
+        Set<Path> partitions = new HashSet<>();
+        Set<Path> parents = new HashSet<>();
+        for (PartitionRef ref : refs) {
+            Path partition = PartitionPaths.inPlace(root, ref).directory();
+            partitions.add(partition);
+            for (Path above = partition.getParent(); above != null; above = above.getParent()) {
+                parents.add(above);
             }
         }
-        // These first, so that each segment is complete, and can be verified, right after its last pack.
-        objects.addAll(0, Manifest.neededBy(inMixed, manifest.mixed()));
-        Parallel.forEach(objects, threads, this::fetch);
+        deleteAllBut(root.resolve(RestoreDirectory.STREAMS), partitions, parents);
+    }
+
+    private void deleteAllBut(Path directory, Set<Path> partitions, Set<Path> parents) throws IOException {
+        for (Path entry : files.exists(directory) ? files.list(directory) : List.<Path>of()) {
+            if (parents.contains(entry)) {
+                deleteAllBut(entry, partitions, parents);
+            } else if (!partitions.contains(entry)) {
+                DurableFiles.deleteTree(files, entry);
+                files.syncDirectory(directory);
+            }
+        }
+    }
+
+    /** @param manifest that of the commit, or a later one of its lineage: frames do not move, so its objects serve as well */
+    void fetch(Manifest manifest) throws IOException {
+        fetchObjects(manifest);
+        // If nothing is missing and the chain still breaks, the frames that were there are the cause.
+        fetchAgain(
+                broken().stream()
+                        .filter(log -> log.isOnTrial() && log.missingBytes() == 0)
+                        .toList(),
+                manifest);
+    }
+
+    /** Call before a loss is accepted: frames of another history must not fill its gaps. */
+    void dropUnproven(Manifest manifest) throws IOException {
+        fetchAgain(broken().stream().filter(LogAssembly::isOnTrial).toList(), manifest);
+    }
+
+    private void fetchAgain(List<LogAssembly> logs, Manifest manifest) throws IOException {
+        for (LogAssembly log : logs) {
+            log.discard();
+            open(log.log());
+        }
+        if (!logs.isEmpty()) {
+            fetchObjects(manifest);
+        }
+    }
+
+    private void fetchObjects(Manifest manifest) throws IOException {
+        List<ArchivedLog> lacking = manifest.logs().values().stream()
+                .filter(log -> {
+                    LogAssembly assembly = byCopy.get(log.copy());
+                    return assembly != null && assembly.missingBytes() > 0;
+                })
+                .toList();
+        // These first, so that the frames of each pack can be verified right after it.
+        fetchMixed(lacking, manifest.mixed());
+        List<DataObject> packs = new ArrayList<>();
+        for (ArchivedLog log : lacking) {
+            log.packs().stream()
+                    .filter(pack -> lacks(log, pack.extents()))
+                    .sorted(Comparator.comparing(
+                            pack -> pack.extents().getFirst(),
+                            Comparator.comparingLong(ArchivedLog.Extent::segment)
+                                    .thenComparingLong(ArchivedLog.Extent::from)))
+                    .forEach(pack -> packs.add(pack.object()));
+        }
+        Parallel.forEach(packs, threads, this::fetch);
+        Parallel.forEach(broken(), threads, LogAssembly::verify);
+    }
+
+    /** The manifest does not say which of them has which frames. A standby lacks only the newest, so this goes back in growing steps. */
+    private void fetchMixed(List<ArchivedLog> logs, List<DataObject> mixed) throws IOException {
+        used.retainAll(mixed.stream().map(DataObject::key).collect(Collectors.toSet()));
+        for (long step = 1; ; step *= 2) {
+            List<ArchivedLog> lacking =
+                    logs.stream().filter(log -> lacks(log, log.unpacked())).toList();
+            List<DataObject> next = Manifest.neededBy(lacking, mixed).reversed().stream()
+                    .filter(object -> !used.contains(object.key()) && !hasFailed(object.key()))
+                    .limit(step)
+                    .toList();
+            if (next.isEmpty()) {
+                return;
+            }
+            Parallel.forEach(next, threads, this::fetch);
+            next.stream().map(DataObject::key).filter(key -> !hasFailed(key)).forEach(used::add);
+        }
+    }
+
+    private boolean lacks(ArchivedLog log, List<ArchivedLog.Extent> extents) {
+        LogAssembly assembly = byCopy.get(log.copy());
+        return assembly != null && assembly.lacksAny(extents);
     }
 
     private void fetch(DataObject object) throws IOException {
@@ -80,20 +204,52 @@ final class Download {
         progress.advanced(bytes);
     }
 
+    private long missingBytes() {
+        return byCopy.values().stream().mapToLong(LogAssembly::missingBytes).sum();
+    }
+
+    /** In the order of the partitions. */
     List<LogAssembly> broken() {
-        return byCopy.values().stream().filter(log -> !log.isWhole()).toList();
+        return byCopy.values().stream()
+                .filter(log -> !log.isWhole())
+                .sorted(Comparator.comparing(
+                        log -> log.log().ref(),
+                        Comparator.comparingInt(PartitionRef::streamId)
+                                .thenComparingInt(PartitionRef::topicId)
+                                .thenComparingInt(PartitionRef::partitionId)))
+                .toList();
     }
 
     boolean hasFailed(String key) {
         return failed.containsKey(key);
     }
 
-    /** A sentence for each object that could not be used. */
-    Collection<String> failed() {
-        return new TreeMap<>(failed).values();
+    /** Says what is missing. Call it only if a log is broken. */
+    String loss() {
+        List<LogAssembly> broken = broken();
+        return new TreeMap<>(failed)
+                        .values().stream()
+                                .limit(NAMED_MAX)
+                                .map(why -> why + " ")
+                                .collect(Collectors.joining())
+                + "Messages are missing in " + broken.size() + " of " + byCopy.size() + " partitions, such as "
+                + broken.getFirst().log().ref() + ".";
+    }
+
+    /** Saves the places of enough partitions, so that the next process verifies at most this many bytes again. */
+    void save(long unsavedMaxBytes) throws IOException {
+        long share = Math.max(1, unsavedMaxBytes / Math.max(1, byCopy.size()));
+        Parallel.forEach(List.copyOf(byCopy.values()), threads, log -> log.saveAfter(share));
     }
 
     void finish(long nowMicros) throws IOException {
         Parallel.forEach(List.copyOf(byCopy.values()), threads, log -> log.finish(nowMicros));
+    }
+
+    @Override
+    public void close() {
+        byCopy.values().forEach(LogAssembly::close);
+        byCopy.clear();
+        lineage = "";
     }
 }

@@ -9,6 +9,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.StoreObserver;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.storage.ConsumerLimit;
@@ -37,8 +38,8 @@ import java.util.Objects;
 import java.util.concurrent.ThreadFactory;
 
 /**
- * Turns restored partitions into a data directory: writes its journals, and opens it once with the server's own recovery, which rebuilds the
- * producers and proves that a server can use it. It leaves no clean mark, because the server that the state comes from did not stop there.
+ * Turns restored partitions into a data directory: writes its journals, and opens it once with the server's own recovery, which proves that
+ * a server can use it and reads only the end of each log. It leaves no clean mark, because the server that the state comes from did not stop there.
  */
 final class FirstStart {
     private static final Duration SYNC_WAIT = Duration.ofMinutes(5);
@@ -58,14 +59,23 @@ final class FirstStart {
         this.clock = clock;
     }
 
-    /** @param broken the partitions to chain anew around what is missing */
+    /**
+     * @param broken the partitions to chain anew around what is missing. Each gets a report of its own
+     * @param report for the server to show
+     */
     Result run(
-            RestoreDirectory directory, Manifest manifest, CatalogState catalog, long epoch, List<PartitionRef> broken)
+            RestoreDirectory directory,
+            Manifest manifest,
+            CatalogState catalog,
+            long epoch,
+            List<PartitionRef> broken,
+            RecoveryReport report)
             throws IOException {
         var environment = new JournalEnvironment(threads, clock, StoreObserver.NONE);
         try (DataDirectory data = DataDirectory.open(files, directory.data(), clock);
                 FileRecoveryReports reports = FileRecoveryReports.open(data, environment)) {
             data.raiseEpochAbove(epoch - 1);
+            reports.add(report);
             JournalImages.write(data, catalog, manifest.offsets().decompress());
             directory.moveLogsToData();
             for (PartitionRef ref : broken) {

@@ -13,6 +13,8 @@ import io.keptlog.archive.format.Timeline;
 import io.keptlog.archive.store.ObjectStore;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.RecoveryReport;
+import io.keptlog.domain.RecoveryReport.Restored;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.tools.Verifier.ProgressListener;
@@ -26,10 +28,11 @@ import java.util.Objects;
 import java.util.concurrent.ThreadFactory;
 import org.jspecify.annotations.Nullable;
 
-/** One restore: chooses a commit, fetches its frames, and makes a data directory of them. After a failure or a kill, the same request goes on. */
+/**
+ * One restore: chooses a commit, fetches its frames, and makes a data directory of them. After a failure or a kill, the same request goes on. A
+ * take-over also goes on from what a {@link Standby} has left.
+ */
 public final class Restore {
-    private static final int NAMED_MAX = 5;
-
     private final ObjectStore store;
     private final Commits commits;
     private final FileLayer files;
@@ -111,6 +114,13 @@ public final class Restore {
         if (plan == null) {
             return null;
         }
+        if (plan.ofStandby() && plan.archive().equals(marker.id())) {
+            if (!request.takeOver()) {
+                throw new IOException(directory.root() + " is a standby. Add --take-over to make it the server's data"
+                        + " directory, or --follow to keep it current. For a drill, use another directory.");
+            }
+            return null;
+        }
         if (!plan.archive().equals(marker.id()) || !plan.choice().equals(request.choice())) {
             throw new IOException(directory.root()
                     + " has an unfinished restore from another archive, or with another --until, --topic or --take-over."
@@ -126,9 +136,14 @@ public final class Restore {
     }
 
     private Chosen choose(RestoreDirectory directory, ArchiveMarker marker) throws IOException {
-        Commits.Span span = commits.span();
+        var follower = new Follower(store, marker, directory.followed());
+        Commits.Span span = request.until() == null ? follower.span() : commits.span();
+        String lostCommits = follower.lostCommits(span);
+        if (lostCommits != null && !request.acceptLoss()) {
+            throw new LossException(lostCommits + " With --accept-loss, the restore goes back to the archive's end.");
+        }
         List<String> missing = new ArrayList<>();
-        Commits.State state = choose(span, missing);
+        Commits.State state = choose(follower, span, missing);
         // A request that cannot work must fail before anybody is fenced.
         var unused = RestoredCatalog.of(state.manifest().catalogState(), request.only(), 0);
         requireSpace(directory, state.manifest());
@@ -139,8 +154,11 @@ public final class Restore {
             if (last != span.newest()) {
                 missing.clear();
                 span = new Commits.Span(span.oldest(), last);
-                state = choose(span, missing);
+                state = choose(follower, span, missing);
             }
+        }
+        if (lostCommits != null) {
+            missing.add(lostCommits);
         }
         Jump jump = Jump.from(state, commits, span, clock.instant());
         if (takeOver != null) {
@@ -153,15 +171,15 @@ public final class Restore {
         return new Chosen(plan, state);
     }
 
-    private Commits.State choose(Commits.Span span, List<String> missing) throws IOException {
+    private Commits.State choose(Follower follower, Commits.Span span, List<String> missing) throws IOException {
         if (span.newest() == 0) {
             throw new IOException("The archive has no commit yet: no first upload has been completed.");
         }
         long number = request.until() == null ? span.newest() : lastUpTo(span, request.until());
         try {
-            return commits.state(number);
+            return follower.state(number);
         } catch (DamagedArchiveException e) {
-            Commits.State earlier = commits.intactUpTo(span, number);
+            Commits.State earlier = commits.intactUpTo(commits.span(), number);
             if (earlier == null) {
                 throw new DamagedArchiveException(e.getMessage() + " No earlier moment is intact.", e);
             }
@@ -195,7 +213,7 @@ public final class Restore {
         return "commit " + number + " (dated " + commits.read(number).header().time() + ")";
     }
 
-    private static Instant moment(Commits.State state) {
+    static Instant moment(Commits.State state) {
         return Instant.ofEpochMilli(state.manifest().summary().momentMillis());
     }
 
@@ -230,55 +248,35 @@ public final class Restore {
         CatalogState catalog = RestoredCatalog.of(
                 manifest.catalogState(), request.only(), chosen.plan.jump().ids());
         List<ArchivedLog> logs = wanted(manifest, catalog);
-        var download = new Download(
-                store,
-                logs.stream()
-                        .map(log -> new LogAssembly(files, directory.work(), log))
-                        .toList(),
-                listener);
-        download.prepare();
-        download.fetch(manifest);
-        if (!download.broken().isEmpty()) {
-            Commits.Span span = commits.span();
-            Commits.State newest = commits.intactUpTo(span, span.newest());
-            if (newest != null && newest.header().number() > chosen.plan.commit()) {
-                // An heir of an earlier moment has written other frames in the same places.
-                if (newest.header().lineage().equals(chosen.state.header().lineage())) {
-                    download.fetch(newest.manifest());
-                }
-                boolean outdated = newest.manifest().objects().noneMatch(object -> download.hasFailed(object.key()));
-                if (!download.broken().isEmpty()
-                        && outdated
-                        && mayBeginAgain
-                        && request.until() == null
-                        && !request.takeOver()) {
-                    return false;
-                }
+        List<PartitionRef> broken;
+        try (var download = new Download(store, files, directory.work(), listener)) {
+            download.aimAt(logs, chosen.state.header().lineage());
+            boolean outdated = fetch(download, chosen.state);
+            if (outdated && mayBeginAgain && request.until() == null && !request.takeOver()) {
+                return false;
             }
+            broken = download.broken().stream().map(log -> log.log().ref()).toList();
+            if (!broken.isEmpty() && !request.acceptLoss()) {
+                throw new LossException(download.loss()
+                        + " Add --accept-loss to restore all the rest; what was fetched is kept for that."
+                        + (request.takeOver() ? " The old server is already fenced, and archives nothing more." : ""));
+            }
+            download.finish(ChronoUnit.MICROS.between(Instant.EPOCH, clock.instant()));
         }
-        List<PartitionRef> broken =
-                download.broken().stream().map(log -> log.log().ref()).toList();
-        if (!broken.isEmpty() && !request.acceptLoss()) {
-            throw new LossException((String.join(
-                                    " ",
-                                    download.failed().stream().limit(NAMED_MAX).toList()) + " Messages are missing in "
-                            + broken.size() + " of " + logs.size() + " partitions, such as " + broken.getFirst()
-                            + ". Add --accept-loss to restore all the rest; what was fetched is kept for that."
-                            + (request.takeOver()
-                                    ? " The old server is already fenced, and archives nothing more."
-                                    : ""))
-                    .strip());
-        }
-        download.finish(ChronoUnit.MICROS.between(Instant.EPOCH, clock.instant()));
-        FirstStart.Result started = new FirstStart(files, clock, threads)
-                .run(directory, manifest, catalog, chosen.plan.jump().epoch(), broken);
-
         List<String> missing =
                 new ArrayList<>(List.of("Everything that was written after " + moment(chosen.state) + "."));
         missing.addAll(chosen.plan.missing());
-        missing.addAll(started.missing());
         missing.addAll(manifest.summary().incomplete());
         manifest.summary().holes().forEach(hole -> missing.add(hole.text()));
+        FirstStart.Result started = new FirstStart(files, clock, threads)
+                .run(
+                        directory,
+                        manifest,
+                        catalog,
+                        chosen.plan.jump().epoch(),
+                        broken,
+                        forServer(chosen, logs, missing));
+        missing.addAll(started.missing());
         directory.complete(new RestoreReport(
                 directory.root().toString(),
                 chosen.plan.commit(),
@@ -296,5 +294,39 @@ public final class Restore {
                 missing,
                 RestoreReport.warnings(request.takeOver(), chosen.plan.safeFence())));
         return true;
+    }
+
+    /** @return whether messages are missing only because a later commit no longer needs their objects */
+    private boolean fetch(Download download, Commits.State state) throws IOException {
+        download.fetch(state.manifest());
+        if (request.acceptLoss()) {
+            download.dropUnproven(state.manifest());
+        }
+        if (download.broken().isEmpty()) {
+            return false;
+        }
+        Commits.Span span = commits.span();
+        Commits.State newest = commits.intactUpTo(span, span.newest());
+        if (newest == null || newest.header().number() <= state.header().number()) {
+            return false;
+        }
+        // An heir of an earlier moment has written other frames in the same places.
+        if (newest.header().lineage().equals(state.header().lineage())) {
+            download.fetch(newest.manifest());
+        }
+        return !download.broken().isEmpty()
+                && newest.manifest().objects().noneMatch(object -> download.hasFailed(object.key()));
+    }
+
+    private RecoveryReport forServer(Chosen chosen, List<ArchivedLog> logs, List<String> missing) {
+        List<Restored.End> ends = logs.stream()
+                .map(log -> new Restored.End(log.ref(), log.incarnation(), log.endOffset()))
+                .toList();
+        return RecoveryReport.of(
+                clock.instant(),
+                new Restored(moment(chosen.state), chosen.plan.commit(), request.takeOver(), ends),
+                "Restored from commit " + chosen.plan.commit() + " of an archive. Missing: " + String.join(" ", missing)
+                        + " Retention keeps the restored messages until this report is resolved"
+                        + (request.takeOver() ? ", or less than 10 % of the disk is free." : "."));
     }
 }

@@ -1,6 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.archive.restore;
 
+import io.keptlog.archive.format.Commit;
+import io.keptlog.archive.format.Commits;
+import io.keptlog.archive.format.DamagedArchiveException;
+import io.keptlog.archive.format.Manifest;
+import io.keptlog.archive.format.ManifestChange;
+import io.keptlog.archive.store.ObjectStore;
 import io.keptlog.storage.file.ChecksummedFile;
 import io.keptlog.storage.file.DurableFiles;
 import io.keptlog.storage.file.FileLayer;
@@ -8,8 +14,11 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -21,12 +30,15 @@ import tools.jackson.databind.json.JsonMapper;
  * the directory until it is complete. After a crash at any point, the same restore goes on.
  */
 final class RestoreDirectory implements Closeable {
+    static final String STREAMS = "streams";
+
     private static final String WORK = "restoring";
     private static final String LOCK = "lock";
     private static final String FORMAT = "format";
-    private static final String STREAMS = "streams";
-    private static final Set<String> ALLOWED = Set.of(WORK, LOCK, "lost+found");
+    private static final String FOLLOWED = "followed";
+    private static final Set<String> ALLOWED = Set.of(WORK, LOCK, "lost+found", "hs_err.log");
     private static final int NOTE_MAX_BYTES = 64 << 20;
+    private static final int HASH_BYTES = 32;
 
     /** What an unfinished restore was about. */
     record Plan(
@@ -36,7 +48,13 @@ final class RestoreDirectory implements Closeable {
             String hash,
             boolean safeFence,
             Jump jump,
-            List<String> missing) {}
+            List<String> missing) {
+        private static final String STANDBY = "follow";
+
+        boolean ofStandby() {
+            return choice.equals(STANDBY);
+        }
+    }
 
     private final FileLayer files;
     private final Path root;
@@ -73,9 +91,14 @@ final class RestoreDirectory implements Closeable {
         DurableFiles.createDirectories(files, root);
         Closeable lock = files.lock(root.resolve(LOCK));
         if (lock == null) {
-            throw new IOException(root + " is in use by another process.");
+            throw new IOException(root + " is in use by another process. If that is a standby, stop it first.");
         }
         return new RestoreDirectory(files, root, lock);
+    }
+
+    /** Whether a standby or a restore has begun here, and no server can use the directory yet. */
+    static boolean isUnfinished(FileLayer files, Path directory) {
+        return files.exists(directory.resolve(WORK)) && !files.exists(directory.resolve(FORMAT));
     }
 
     private static String name(Path path) {
@@ -96,11 +119,12 @@ final class RestoreDirectory implements Closeable {
         return note("plan", Plan.class);
     }
 
-    /** Removes the work of an earlier plan. */
+    /** Removes the work of an earlier plan, except what any other can use: the partitions, and the state that a standby has reached. */
     void clear() throws IOException {
         DurableFiles.createDirectories(files, work);
+        discardData();
         for (Path entry : files.list(work)) {
-            if (!name(entry).equals("plan")) {
+            if (!Set.of("plan", STREAMS, FOLLOWED).contains(name(entry))) {
                 DurableFiles.deleteTree(files, entry);
             }
         }
@@ -112,6 +136,50 @@ final class RestoreDirectory implements Closeable {
                 files,
                 work.resolve("plan"),
                 MemorySegment.ofArray(JsonMapper.shared().writeValueAsBytes(plan)));
+    }
+
+    void beginStandby(String archive) throws IOException {
+        Plan plan = plan();
+        if (files.exists(work.resolve("done"))) {
+            throw new IOException(root + " has a restore that is nearly finished. Repeat that command.");
+        }
+        if (plan != null && !plan.archive().equals(archive)) {
+            throw new IOException(
+                    root + " has a standby or an unfinished restore of another archive. Use an empty directory.");
+        }
+        clear();
+        begin(new Plan(archive, Plan.STANDBY, 0, "", true, new Jump(0, 0), List.of()));
+    }
+
+    /** Saves a state as its number, its hash, and a commit with the full manifest. So the next process need not read the commits before it. */
+    void saveFollowed(Commits.State state) throws IOException {
+        byte[] commit = new Commit(state.header(), ManifestChange.between(Manifest.EMPTY, state.manifest())).encode();
+        ByteBuffer bytes = ByteBuffer.allocate(Long.BYTES + HASH_BYTES + commit.length)
+                .putLong(state.header().number())
+                .put(HexFormat.of().parseHex(state.hash()))
+                .put(commit);
+        DurableFiles.replace(files, work.resolve(FOLLOWED), MemorySegment.ofArray(bytes.array()));
+    }
+
+    /** @return null when no state was saved, or it is damaged: the archive has it too */
+    Commits.@Nullable State followed() throws IOException {
+        int commitAt = Long.BYTES + HASH_BYTES;
+        MemorySegment saved =
+                ChecksummedFile.read(files, work.resolve(FOLLOWED), commitAt, ObjectStore.OBJECT_MAX_BYTES);
+        if (saved == null) {
+            return null;
+        }
+        byte[] bytes = saved.toArray(ValueLayout.JAVA_BYTE);
+        try {
+            Commit commit =
+                    Commit.decode(ByteBuffer.wrap(bytes).getLong(), Arrays.copyOfRange(bytes, commitAt, bytes.length));
+            return new Commits.State(
+                    commit.header(),
+                    HexFormat.of().formatHex(bytes, Long.BYTES, commitAt),
+                    commit.change().applyTo(Manifest.EMPTY));
+        } catch (DamagedArchiveException e) {
+            return null;
+        }
     }
 
     private <T> @Nullable T note(String name, Class<T> type) throws IOException {

@@ -27,11 +27,13 @@ public record RestoreReport(
         List<String> missing,
         List<String> warnings) {
     static List<String> warnings(boolean tookOver, boolean safeFence) {
-        List<String> warnings = new ArrayList<>(List.of(
-                "Users and tokens that were deleted after this moment are back, and so are earlier passwords and permissions. Everybody has to log in again.",
-                "Idempotent producers that went on after this moment get sequence_gap.",
-                "New messages get offsets that the lost server may have used. If you use offsets as fencing tokens, compare the epoch too.",
-                "Consumers and workers get again what they finished after this moment."));
+        List<String> warnings = new ArrayList<>(
+                List.of(
+                        "Users and tokens that were deleted after this moment are back, and so are earlier passwords and permissions. Everybody has to log in again.",
+                        "Idempotent producers that went on after this moment get sequence_gap.",
+                        "New messages get offsets that the lost server may have used. If you use offsets as fencing tokens, compare the epoch too.",
+                        "Consumers and workers get again what they finished after this moment.",
+                        "Retention keeps the restored messages until you resolve the restore's report: keptlog recovery list."));
         if (!tookOver) {
             warnings.add(
                     "This directory does not write to that archive. If it is to replace the lost server, restore with --take-over, or give it a new archive.");

@@ -4,6 +4,7 @@ package io.keptlog.cli.archive;
 import io.keptlog.archive.restore.Restore;
 import io.keptlog.archive.restore.RestoreReport;
 import io.keptlog.archive.restore.RestoreRequest;
+import io.keptlog.archive.restore.Standby;
 import io.keptlog.archive.store.ArchiveUrl;
 import io.keptlog.archive.store.ObjectStore;
 import io.keptlog.cli.terminal.Impossible;
@@ -11,6 +12,7 @@ import io.keptlog.cli.terminal.Misuse;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.Progress;
+import io.keptlog.domain.HostPort;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.storage.file.FileLayer;
@@ -42,7 +44,11 @@ public final class RestoreCommand implements Callable<Integer> {
             description = UrlConverter.HELP)
     private @Nullable ArchiveUrl from;
 
-    @Option(names = "--data-dir", required = true, paramLabel = "DIR", description = "A new or empty directory.")
+    @Option(
+            names = "--data-dir",
+            required = true,
+            paramLabel = "DIR",
+            description = "A new or empty directory, or that of a standby.")
     private Path dataDir = Path.of("");
 
     @Option(
@@ -68,12 +74,58 @@ public final class RestoreCommand implements Callable<Integer> {
             description = "Fences the old server, and lets the new directory continue the archive.")
     private boolean takeOver;
 
+    @Option(
+            names = "--follow",
+            description =
+                    "Runs a standby: keeps the directory current until it is stopped. --take-over then fetches only the rest.")
+    private boolean follow;
+
+    @Option(
+            names = "--metrics",
+            paramLabel = "HOST:PORT",
+            description = "With --follow: shows how far behind it is at /metrics, for Prometheus and without a login.")
+    private @Nullable String metrics;
+
     @Mixin
     private final OutputOption output = new OutputOption();
 
     @Override
-    public Integer call() throws IOException {
+    public Integer call() throws IOException, InterruptedException {
         RestoreRequest request = request();
+        if (follow) {
+            follow(request);
+        } else {
+            restore(request);
+        }
+        return 0;
+    }
+
+    private void follow(RestoreRequest request) throws IOException, InterruptedException {
+        if (!request.equals(RestoreRequest.everything(dataDir))) {
+            throw new Misuse("--follow always follows the newest moment of all topics, and only reads the archive."
+                    + " Give the other options later, when you stop the standby and take over.");
+        }
+        HostPort address = metrics == null ? null : address(metrics);
+        try (ObjectStore store = Objects.requireNonNull(from).open();
+                Standby standby =
+                        Standby.open(store, FileLayer.system(), dataDir, Standby.UNSAVED_MAX_BYTES, System::nanoTime);
+                StandbyMetrics served = address == null ? null : new StandbyMetrics(address, standby::status)) {
+            output.note(
+                    "Following the archive in " + dataDir + "." + (served == null ? "" : " Metrics: " + served.url()));
+            new StandbyLoop(standby, output).run();
+        }
+    }
+
+    private static HostPort address(String text) throws Misuse {
+        try {
+            return HostPort.parse(text.strip());
+        } catch (IllegalArgumentException e) {
+            throw new Misuse(
+                    "--metrics needs a host and a port, such as 127.0.0.1:9464, or 0.0.0.0:9464 for all addresses.");
+        }
+    }
+
+    private void restore(RestoreRequest request) throws IOException {
         RestoreReport report;
         try (ObjectStore store = Objects.requireNonNull(from).open();
                 var progress = new Progress("restore")) {
@@ -98,12 +150,14 @@ public final class RestoreCommand implements Callable<Integer> {
             throw new Impossible(String.valueOf(e.getMessage()));
         }
         output.print(report, text(report));
-        return 0;
     }
 
     private RestoreRequest request() throws Misuse {
         if (topic.size() > 2) {
             throw new Misuse("--topic can be given only once.");
+        }
+        if (metrics != null && !follow) {
+            throw new Misuse("--metrics needs --follow.");
         }
         if (dataDir.toString().isBlank()) {
             throw new Misuse("--data-dir must not be empty.");

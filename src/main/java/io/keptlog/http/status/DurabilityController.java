@@ -172,7 +172,11 @@ class DurabilityController {
                     boolean acknowledgedPossible,
             @Schema(description = "Where the removed bytes are kept, relative to the data directory.") @Nullable
                     String quarantineFile,
-            @Schema(description = "One sentence that describes what happened.") String detail) {
+            @Schema(description = "One sentence that describes what happened.") String detail,
+            @JsonInclude(JsonInclude.Include.NON_NULL)
+                    @Schema(description = "Only in the report of a restore from an archive.")
+                    @Nullable
+                    RestoreReply restore) {
         public static RecoveryReply of(KeptReport kept) {
             RecoveryReport report = kept.report();
             PartitionRef partition = report.partition();
@@ -192,7 +196,8 @@ class DurabilityController {
                     report.toPosition(),
                     report.acknowledgedPossible(),
                     report.quarantineFile(),
-                    report.detail());
+                    report.detail(),
+                    RestoreReply.of(report.restore()));
         }
     }
 

@@ -83,6 +83,11 @@ public final class ArchiveService {
         return archive == null ? AtRisk.NOTHING : archive.behind(log);
     }
 
+    /** False without an archive. */
+    public boolean isDiskNearlyFull() {
+        return archive != null && archive.isDiskNearlyFull();
+    }
+
     /** Retention may delete the messages before this offset. */
     public long deletableEnd(PartitionSpec partition) {
         return archive == null ? Long.MAX_VALUE : archive.deletableEnd(partition);

@@ -54,7 +54,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A segment stays as long as a consumer that stores its offset has not read all of it; a group that claims counts in every partition. A crash
  * may bring back segments whose deletion was not recorded yet; the next round deletes them again.
- * Retention also waits for the archive, unless the disk is nearly full. Nothing is deleted while limits or offsets may be missing because of damage.
+ * Retention also waits for the archive, and for the report of a restore to be resolved, unless the disk is nearly full.
+ * Nothing is deleted while limits or offsets may be missing because of damage.
  */
 public final class RetentionService implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RetentionService.class);
@@ -238,6 +239,7 @@ public final class RetentionService implements AutoCloseable {
             }
         }
         if (reason == Gap.Reason.RETENTION) {
+            requireRestoreSeen(log.spec());
             end = Math.min(end, archive.deletableEnd(log.spec()));
         }
         List<SealedSegment> deleted = log.deleteSegments(end, reason);
@@ -300,6 +302,18 @@ public final class RetentionService implements AutoCloseable {
                         ErrorCode.OFFSETS_FENCED,
                         "No messages are deleted while recovery report " + kept.id()
                                 + " is open. Check the topics' limits and the consumers' offsets, then run: keptlog recovery resolve "
+                                + kept.id());
+            }
+        }
+    }
+
+    /** Restored messages may have expired long ago. A server that has restored itself must not fill its disk for them, though. */
+    private void requireRestoreSeen(PartitionSpec spec) {
+        for (KeptReport kept : reports.kept()) {
+            if (kept.openRestoreOf(spec) != null && !archive.isDiskNearlyFull()) {
+                throw new KeptlogException(
+                        ErrorCode.TRANSIENT_NOT_ACCEPTED,
+                        "Restored messages are past the topic's limits. Read them or raise the limits, then run: keptlog recovery resolve "
                                 + kept.id());
             }
         }

@@ -61,6 +61,14 @@ public final class HealthService implements ExplainService.Problems {
                             .noneMatch(kept -> kept.report().detail().contains(fault.reason())))
                     .forEach(fault ->
                             problems.add(partition + ": " + fault.reason() + adviceAfterResolving(spec, fault)));
+            for (RecoveryReport.KeptReport kept : reports.getOrDefault(0L, List.of())) {
+                RecoveryReport.Restored.End end = kept.openRestoreOf(spec);
+                if (end != null) {
+                    problems.add(partition + ", recovery report " + kept.id()
+                            + ": After a restore, messages may be missing from offset " + end.offset()
+                            + " on, and retention waits." + advice(kept));
+                }
+            }
             open.forEach(kept -> problems.add(partition + ", recovery report " + kept.id() + ": "
                     + kept.report().detail() + advice(kept)));
         }

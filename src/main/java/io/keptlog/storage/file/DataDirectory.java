@@ -21,9 +21,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class DataDirectory implements AutoCloseable {
 
-    /** Names that an interrupted first start leaves, and that a file system creates in its root. */
+    /** Names that an interrupted first start leaves, such as the JVM's crash report, and that a file system creates in its root. */
     private static final Set<String> OF_FIRST_START =
-            Set.of("lock", "epoch", "format.new", "format.tmp", "reserve", "secret", "lost+found");
+            Set.of("lock", "epoch", "format.new", "format.tmp", "reserve", "secret", "lost+found", "hs_err.log");
 
     private final FileLayer files;
     private final Path root;
@@ -66,6 +66,14 @@ public final class DataDirectory implements AutoCloseable {
         } catch (IOException | UncheckedIOException e) {
             throw new DataDirectoryException("data directory " + root + " cannot be used: " + reason(e), e);
         }
+    }
+
+    /** Whether {@link #open} would begin a new store here. Changes nothing. */
+    public static boolean isUnused(FileLayer files, Path directory) throws IOException {
+        return !files.exists(directory)
+                || (files.isDirectory(directory)
+                        && files.list(directory).stream()
+                                .allMatch(path -> OF_FIRST_START.contains(String.valueOf(path.getFileName()))));
     }
 
     private static DataDirectory opened(DataDirectory data, InstantSource clock) throws IOException {
@@ -123,6 +131,10 @@ public final class DataDirectory implements AutoCloseable {
     private void refuseForeignContent() throws IOException {
         for (Path path : files.list(root)) {
             String name = String.valueOf(path.getFileName());
+            if (name.equals("restoring")) {
+                throw new DataDirectoryException("data directory " + root + " has a standby or an unfinished restore;"
+                        + " finish it with 'keptlog restore' (docs/backup.md)");
+            }
             if (!OF_FIRST_START.contains(name)) {
                 throw new DataDirectoryException("data directory " + root + " has no format file but contains " + name
                         + "; it is not a data directory, or its format file was lost");

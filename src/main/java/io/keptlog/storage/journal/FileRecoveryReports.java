@@ -28,6 +28,9 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Recovery reports in their own journal, {@code reports/}: one JSON record each, at most {@link #RECOVERY_REPORTS_MAX}. Opened before
@@ -199,17 +202,30 @@ public final class FileRecoveryReports implements RecoveryReports, AutoCloseable
         /** For reports written by versions that did not number them. */
         public static final long NO_NUMBER = -1;
 
+        /** Only the report of a restore has this member. */
+        private static final String RESTORE = "restore";
+
         private ReportRecord() {}
 
         public static byte[] write(KeptReport report) {
-            return Mapper.write(report);
+            JsonNode tree = JsonMapper.shared().readTree(Mapper.write(report));
+            if (report.report().restore() == null && tree.path("report") instanceof ObjectNode inner) {
+                inner.remove(RESTORE);
+            }
+            return JsonMapper.shared().writeValueAsBytes(tree);
         }
 
         /**
          * @throws JacksonException this is not a report
          * @throws IllegalArgumentException this is not a report
          */
-        public static KeptReport read(byte[] json) {
+        public static KeptReport read(byte[] stored) {
+            JsonNode tree = JsonMapper.shared().readTree(stored);
+            if ((tree.has("report") ? tree.path("report") : tree) instanceof ObjectNode report
+                    && !report.has(RESTORE)) {
+                report.putNull(RESTORE);
+            }
+            byte[] json = JsonMapper.shared().writeValueAsBytes(tree);
             try {
                 return Mapper.read(json, KeptReport.class);
             } catch (JacksonException numbered) {

@@ -12,6 +12,8 @@ import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.RecoveryReport;
+import io.keptlog.domain.RecoveryReport.Restored;
 import io.keptlog.domain.ServiceObserver;
 import io.keptlog.service.Refusal;
 import io.keptlog.service.ServiceFixture;
@@ -19,11 +21,15 @@ import io.keptlog.service.archive.ArchiveService;
 import io.keptlog.service.catalog.TopicOption.TopicSettings;
 import io.keptlog.storage.Archive;
 import io.keptlog.storage.InMemoryReports;
+import io.keptlog.storage.RecoveryReports;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
@@ -74,6 +80,62 @@ class RetentionServiceTest {
         assertThat(first()).isEqualTo(2);
         retention.deleteOldest(id(0), id(0), 0, 1);
         assertThat(first()).isEqualTo(4);
+    }
+
+    private RetentionService afterARestore(AtomicReference<Instant> resolved, ArchiveService archive) {
+        aLogOfThreeHours(Map.of("message_expiry", "1 min"));
+        var end = new Restored.End(
+                server.log(0).spec().ref(), server.log(0).spec().incarnation(), 7);
+        var report = RecoveryReport.of(Instant.EPOCH, new Restored(Instant.EPOCH, 1, true, List.of(end)), "Restored.");
+        var reports = (RecoveryReports) Proxy.newProxyInstance(
+                getClass().getClassLoader(),
+                new Class<?>[] {RecoveryReports.class},
+                (proxy, kept, arguments) -> List.of(new RecoveryReport.KeptReport(0, report, resolved.get())));
+        return new RetentionService(
+                server.catalogStore,
+                server.openLogs,
+                server.offsetStore,
+                reports,
+                archive,
+                ServiceObserver.NONE,
+                server.clock,
+                Duration.ofHours(1));
+    }
+
+    @Test
+    void restoredMessagesStayUntilTheReportIsResolvedOrSomebodyDeletesThem() {
+        var resolved = new AtomicReference<Instant>();
+        RetentionService retention = afterARestore(resolved, ArchiveService.NONE);
+        server.catalog.createTopic(id(0), "later", 1, ServiceFixture.settings(Map.of("message_expiry", "1 min")));
+        var later = server.logs.find(new PartitionRef(0, 1, 0));
+        later.append(ServiceFixture.batch("not restored"), Deadline.inMillis(1_000));
+        later.roll();
+        server.passes(Duration.ofHours(1));
+
+        retention.round();
+        assertThat(first()).isZero();
+        assertThat(later.status().firstOffset()).isEqualTo(1);
+        retention.deleteOldest(id(0), id(0), 0, 1);
+        assertThat(first()).isEqualTo(2);
+        resolved.set(Instant.EPOCH);
+        retention.round();
+        assertThat(first()).isEqualTo(7);
+    }
+
+    @Test
+    void aServerWithAnArchiveDoesNotFillItsDiskForRestoredMessages() {
+        var nearlyFull = new AtomicBoolean();
+        Archive archive = (Archive) Proxy.newProxyInstance(
+                getClass().getClassLoader(),
+                new Class<?>[] {Archive.class},
+                (proxy, method, arguments) ->
+                        method.getName().equals("deletableEnd") ? (Object) Long.MAX_VALUE : (Object) nearlyFull.get());
+        RetentionService retention = afterARestore(new AtomicReference<>(), new ArchiveService(archive, Duration.ZERO));
+        retention.round();
+        assertThat(first()).isZero();
+        nearlyFull.set(true);
+        retention.round();
+        assertThat(first()).isEqualTo(6);
     }
 
     @Test

@@ -152,6 +152,7 @@ final class ArchiveModel {
         try (var restored = new StoreNode(files, data, process::thread, clock, LogSettings.defaults())) {
             // An offset beyond the end of its log is reported. The clients store offsets up to the end itself.
             boolean consistent = restored.reports.list().stream()
+                    .filter(one -> one.restore() == null)
                     .allMatch(one -> one.found() == RecoveryReport.Found.OFFSET_BEYOND_END
                             && one.toOffset() == one.fromOffset() + 1);
             PartitionModel.require(
