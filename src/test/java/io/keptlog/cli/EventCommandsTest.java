@@ -11,6 +11,10 @@ import io.keptlog.system.harness.Client;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -133,6 +137,26 @@ class EventCommandsTest {
         assertThat(root.get(topic + "/events").at("/events").valueStream().map(event -> event.path("key")
                         .asString("none")))
                 .containsExactly("anna", "none");
+    }
+
+    @Test
+    void produceSetsATimeOfDelivery() {
+        String topic = root.newTopic(1);
+        Instant before = Instant.now().truncatedTo(ChronoUnit.SECONDS);
+        Instant tomorrow = before.plus(Duration.ofDays(1));
+
+        produce(topic, "--deliver-at " + tomorrow.atOffset(ZoneOffset.ofHours(2)), "a\n".getBytes(UTF_8));
+        produce(topic, "--deliver-after 2h", "b\n".getBytes(UTF_8));
+
+        assertThat(root.get(topic + "/events").at("/events").findValuesAsString("deliver_at"))
+                .map(Instant::parse)
+                .satisfiesExactly(
+                        at -> assertThat(at).isEqualTo(tomorrow),
+                        after -> assertThat(after.minus(Duration.ofHours(2))).isBetween(before, Instant.now()));
+        assertThat(produce(topic, "--deliver-at 2027-01-08T09:00", new byte[0]).err())
+                .contains("with a zone");
+        assertThat(produce(topic, "--deliver-after 400d", "c\n".getBytes(UTF_8)).err())
+                .contains("Line 1", "366 days");
     }
 
     @Test

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.produce;
 
+import io.keptlog.cli.terminal.Moment;
+import io.keptlog.cli.terminal.Time;
+import java.time.Duration;
+import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** The options with which {@code produce} sends events: messages with a content type, and each with a key of its own. */
+/** The options with which {@code produce} sends events: messages with a content type or a time, and each with a key of its own. */
 final class EventOptions {
     enum Split {
         lines,
@@ -36,7 +40,29 @@ final class EventOptions {
     @Nullable
     String contentType;
 
+    @Option(
+            names = "--deliver-at",
+            paramLabel = "TIME",
+            converter = Moment.class,
+            description = "Workers get the messages no earlier than this, such as 2026-12-24T18:00:00Z.")
+    @Nullable
+    Instant deliverAt;
+
+    @Option(
+            names = "--deliver-after",
+            paramLabel = "TIME",
+            converter = Time.class,
+            description = "Workers get each message no earlier than so long after it was read, such as 15m.")
+    @Nullable
+    Duration deliverAfter;
+
     boolean areGiven() {
-        return keyFrom != null || split != null || contentType != null;
+        return keyFrom != null || split != null || contentType != null || deliverAt != null || deliverAfter != null;
+    }
+
+    /** For a message that is read now. */
+    @Nullable
+    Instant timeOfDelivery() {
+        return deliverAfter == null ? deliverAt : Instant.now().plus(deliverAfter);
     }
 }

@@ -43,14 +43,14 @@ final class EventUpload {
         this.output = output;
     }
 
-    void run(ServerClient client, boolean persisted, Duration retryFor, Inputs inputs)
+    void run(ServerClient client, Durability durability, Duration retryFor, Inputs inputs)
             throws IOException, InterruptedException {
         Duration limit = Duration.ofNanos(Math.min(retryFor.toNanos(), DELIVERY_MAX.toNanos()));
         StopSignal stop = StopSignal.running(() -> printSummary(true));
         try (stop;
                 KeptlogClient library = client.library();
                 Producer producer = library.newProducer()
-                        .durability(persisted ? Durability.PERSISTED : Durability.REPLICATED)
+                        .durability(durability)
                         .bufferBytes(BUFFER_BYTES)
                         .maxBlock(limit)
                         .deliveryTimeout(limit.compareTo(DELIVERY_MIN) < 0 ? DELIVERY_MIN : limit)

@@ -14,6 +14,7 @@ import io.keptlog.cli.terminal.Progress;
 import io.keptlog.cli.terminal.StopSignal;
 import io.keptlog.cli.terminal.Terminal;
 import io.keptlog.cli.terminal.Time;
+import io.keptlog.client.Durability;
 import io.keptlog.client.Message;
 import io.keptlog.client.internal.Answer;
 import io.keptlog.client.internal.Retry;
@@ -199,9 +200,12 @@ public final class ProduceCommand extends ServerCommand {
         if (key != null && key.contains("\uFFFD")) {
             throw nothingSent("--key is not text in this locale. Set LC_ALL=C.UTF-8");
         }
-        if (raw || ack.equals("none") || archived) {
+        if (events.deliverAt != null && events.deliverAfter != null) {
+            throw nothingSent("use either --deliver-at or --deliver-after, not both");
+        }
+        if (raw || ack.equals("none")) {
             throw nothingSent(
-                    "--key-from, --split and --content-type cannot be combined with --raw, --archived or --ack none");
+                    "--key-from, --split, --content-type, --deliver-at and --deliver-after cannot be combined with --raw or --ack none");
         }
     }
 
@@ -213,13 +217,17 @@ public final class ProduceCommand extends ServerCommand {
         boolean keyed = key != null || events.keyFrom != null;
         Integer target = partition != null || keyed ? partition : anyPartition(client);
         var source = new EventSource(split(), events, message -> {
-            Message all = (target == null ? message : message.withPartition(target)).withKey(key);
+            Message all = (target == null ? message : message.withPartition(target))
+                    .withKey(key)
+                    .withDeliverAt(events.timeOfDelivery());
             for (UserHeaders.Header header : userHeaders) {
                 all = all.withHeader(header.name(), header.value());
             }
             return all;
         });
-        new EventUpload(topic, output).run(client, persisted, retryFor, sink -> {
+        Durability durability =
+                archived ? Durability.ARCHIVED : persisted ? Durability.PERSISTED : Durability.REPLICATED;
+        new EventUpload(topic, output).run(client, durability, retryFor, sink -> {
             try (var bar = new Progress("produce")) {
                 sendAll(
                         bar,
