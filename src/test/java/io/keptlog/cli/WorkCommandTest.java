@@ -9,9 +9,13 @@ import com.sun.net.httpserver.HttpServer;
 import io.keptlog.http.ServerTest;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.WorkGroup;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -19,7 +23,10 @@ import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.function.ToIntFunction;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 import org.junit.jupiter.api.BeforeEach;
@@ -133,13 +140,48 @@ class WorkCommandTest {
         assertThat(missing.exitCode()).isEqualTo(2);
         assertThat(missing.err()).contains("no such program");
         for (Path broken : List.of(program("#!/no/such/interpreter\n"), script("exec ./missing 2> /dev/null"))) {
+            group.post("/reset", "{'to': 'first'}").expect(204);
             CommandRun run = work(group.name(), "--parallel 2 -- " + broken);
             assertThat(run.exitCode()).as(run.err()).isOne();
-            assertThat(run.err()).contains("given the message back");
+            assertThat(run.err()).containsPattern("for message 0/[01].*given the message back");
+            group.get().has("/dead_letters", 0).has("/open_claims", 0);
         }
 
-        group.get().has("/dead_letters", 0).has("/open_claims", 0);
-        group.claim("").has("/events/0/offset", 0).has("/events/0/delivery_count", 1);
+        assertThat(group.claim("wait=60s").at("/events/0/delivery_count").asInt())
+                .isOne();
+    }
+
+    @Test
+    void oneJobWhoseProgramIsMissingLetsTheOthersRunAndThenCounts() throws IOException {
+        WorkGroup group = WorkGroup.create(root, topic, "'max_deliveries': 1").fill("bad", "a", "b");
+
+        CommandRun run = work(group.name(), "-- " + script("[ $KEPTLOG_KEY != bad ] || exit 127"));
+
+        assertThat(run.err()).contains("message 0/0 was given back", "2 done, 1 failed", "blocked by 1 dead letter");
+        assertThat(group.get().text("/blocked_messages/0/reason")).startsWith("exit code 127");
+    }
+
+    @Test
+    void helpersThatHaveLeftTheirParentEndWithAFailedCommandOrAtItsTimeout() throws IOException {
+        WorkGroup group = WorkGroup.create(root, topic, "'max_deliveries': 1, 'on_dead_letter': 'skip'")
+                .fill("done", "failed", "slow");
+        Path handler = script(
+                """
+                (sleep 100 > /dev/null 2>&1 & echo $! > $KEPTLOG_KEY)
+                case $KEPTLOG_KEY in failed) exit 1;; slow) kill -0 $(cat done) && touch spared; sleep 100;; esac""");
+
+        CommandRun run = work(group.name(), "--timeout 8s -- " + handler);
+
+        assertThat(run.err()).contains("1 done, 2 failed");
+        assertThat(directory.resolve("spared")).exists();
+        for (String job : List.of("done", "failed", "slow")) {
+            long helper =
+                    Long.parseLong(Files.readString(directory.resolve(job)).strip());
+            assertThat(ProcessHandle.of(helper)
+                            .flatMap(process -> process.info().command()))
+                    .as(job)
+                    .isEmpty();
+        }
     }
 
     @Test
@@ -221,6 +263,98 @@ class WorkCommandTest {
         assertThat(first.getFirst("Keptlog-Header-webhook-id")).isEqualTo("own");
     }
 
+    private CommandRun post(WorkGroup group, int endpointPort, String options) throws IOException {
+        Path secret = Files.writeString(
+                directory.resolve("secret"), "whsec_" + Base64.getEncoder().encodeToString(SECRET));
+        return work(group.name(), options + "--post-to http://127.0.0.1:" + endpointPort + " --secret-file " + secret);
+    }
+
+    /** Answers each request with the status that the function gives for its headers. */
+    private CommandRun post(WorkGroup group, ToIntFunction<Headers> statuses) throws IOException {
+        HttpServer endpoint = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        endpoint.createContext("/", exchange -> {
+            exchange.getRequestBody().readAllBytes();
+            exchange.getResponseHeaders().add("Retry-After", "1");
+            exchange.sendResponseHeaders(statuses.applyAsInt(exchange.getRequestHeaders()), -1);
+            exchange.close();
+        });
+        endpoint.start();
+        try {
+            return post(group, endpoint.getAddress().getPort(), "");
+        } finally {
+            endpoint.stop(0);
+        }
+    }
+
+    @Test
+    void anEndpointThatIsAwayCostsNoDeliveryAndGetsCloudEventsHeadersByTheirNames() throws IOException {
+        WorkGroup group = WorkGroup.create(root, topic, "'max_deliveries': 1, 'backoff': '10ms'");
+        root.send(
+                        "POST",
+                        topic + "/events",
+                        """
+                        {"events": [{"base64": "AA==", "headers": {"ce-subject": "\\"5 €\\" 100%", "ce-source": "a%20b"}}]}""",
+                        "Content-Type",
+                        "application/vnd.keptlog.events+json")
+                .expect(201);
+        var statuses = new ConcurrentLinkedQueue<>(List.of(503, 429, 502, 204));
+        List<Headers> received = new CopyOnWriteArrayList<>();
+
+        CommandRun run = post(group, headers -> {
+            received.add(headers);
+            return statuses.remove();
+        });
+
+        assertThat(run.exitCode()).as(run.err()).isZero();
+        assertThat(run.err()).contains("answers with HTTP status 503", "answers again", "1 done, 0 failed");
+        assertThat(received).hasSize(4).allSatisfy(headers -> {
+            assertThat(headers.getFirst("Keptlog-Delivery-Count")).isEqualTo("1");
+            assertThat(headers.getFirst("ce-subject")).isEqualTo("%225%20%E2%82%AC%22%20100%25");
+            assertThat(headers.getFirst("ce-source")).isEqualTo("a%20b");
+            assertThat(headers.containsKey("Content-Type")).isFalse();
+        });
+    }
+
+    @Test
+    void aMessageThatGetsABadGatewayWhileOthersGetThroughIsADeadLetter() throws IOException {
+        WorkGroup group = WorkGroup.create(root, topic, "'max_deliveries': 1, 'on_dead_letter': 'skip'")
+                .fill("bad", "good");
+
+        CommandRun run = post(group, headers -> headers.getFirst("Keptlog-Key").equals("bad") ? 502 : 204);
+
+        assertThat(run.err()).contains("0/0 failed in delivery 1: HTTP status 502", "1 done, 1 failed");
+    }
+
+    /** It closes only when the next request arrives, which is the worst moment. */
+    @Test
+    void anEndpointThatClosesItsConnectionsWithoutSayingSoCostsNoDelivery() throws IOException {
+        WorkGroup group = WorkGroup.create(root, topic, "'max_deliveries': 1").fill("a", "b", "c", "d", "e", "f");
+        try (var endpoint = new ServerSocket(0, 0, InetAddress.getLoopbackAddress())) {
+            answerOnce(endpoint);
+
+            CommandRun run = post(group, endpoint.getLocalPort(), "--parallel 2 ");
+
+            assertThat(run.err()).isEqualTo("Deliveries: 6 done, 0 failed, 0 rejected.\n");
+        }
+    }
+
+    /** For requests whose body is one byte. */
+    private static void answerOnce(ServerSocket endpoint) {
+        Thread.startVirtualThread(() -> {
+            try (Socket connection = endpoint.accept()) {
+                answerOnce(endpoint);
+                var in = new BufferedReader(new InputStreamReader(connection.getInputStream(), UTF_8));
+                assertThat(in.lines().takeWhile(line -> !line.isEmpty()).count())
+                        .isPositive();
+                assertThat(in.read()).isPositive();
+                connection.getOutputStream().write("HTTP/1.0 200 OK\r\nContent-Length: 0\r\n\r\n".getBytes(UTF_8));
+                var unused = in.read();
+            } catch (IOException closed) {
+                // The test is over, or the worker has closed the connection.
+            }
+        });
+    }
+
     @Test
     void wrongArgumentsAndAPausedGroupAreNamed() {
         WorkGroup group = WorkGroup.create(root, topic, "'paused': true").fill("a");
@@ -228,6 +362,8 @@ class WorkCommandTest {
         assertThat(work("g", "--parallel 2").err()).contains("Give a command after --");
         assertThat(work("g", "--parallel 0 -- true").err()).contains("--parallel must be");
         assertThat(work("g", "--post-to http://127.0.0.1:" + port).err()).contains("needs a secret");
+        assertThat(CommandRun.of("stream list --url http://shop_keptlog_1:3000").err())
+                .contains("name contains '_'");
         assertThat(work("99", "-- true").err()).contains("group 99 not found");
         assertThat(work(group.name(), "-- true").err()).contains("1 message left, but it is paused");
         assertThat(root.get(topic + "/consumer-groups").json()).hasSize(1);

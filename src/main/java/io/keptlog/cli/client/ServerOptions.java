@@ -6,6 +6,7 @@ import io.keptlog.cli.terminal.Misuse;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.PasswordPrompt;
 import io.keptlog.cli.terminal.SecretLine;
+import io.keptlog.client.internal.HostNames;
 import io.keptlog.domain.SavedText;
 import java.io.IOException;
 import java.net.URI;
@@ -188,7 +189,7 @@ public final class ServerOptions {
             // The same message as for a URL of another kind.
         }
         throw new IOException("Invalid server URL '" + given + "' (--url or KEPTLOG_CLIENT_URL). Use a URL such as "
-                + DEFAULT_URL + ".");
+                + DEFAULT_URL + "." + HostNames.advice(given));
     }
 
     private Optional<String> variable(String name) {

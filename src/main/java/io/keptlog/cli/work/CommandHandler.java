@@ -6,20 +6,18 @@ import io.keptlog.cli.terminal.Output;
 import io.keptlog.client.Event;
 import io.keptlog.client.EventHandler;
 import io.keptlog.client.RejectException;
+import io.keptlog.client.ReturnException;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.InvalidPathException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
 
 /** Runs a command for each event, and turns its exit code into the event's outcome. Thread-safe. */
-final class CommandHandler implements EventHandler {
+final class CommandHandler implements EventHandler, AutoCloseable {
     /** EX_DATAERR of sysexits.h. */
     private static final int REJECT = 65;
     /** What a shell or {@code env} reports for a program that is not executable, or not found. */
@@ -28,83 +26,74 @@ final class CommandHandler implements EventHandler {
     private static final Set<Integer> SIGNALLED = Set.of(129, 130, 141, 143);
 
     private static final Duration SIGNAL_SPREAD = Duration.ofSeconds(1);
-    /** Shorter than the library's wait for a handler that it has interrupted. */
-    private static final Duration KILL_AFTER = Duration.ofSeconds(3);
+    /** Long enough for a restarted worker to get to other messages first. */
+    private static final Duration NOT_STARTED_DELAY = Duration.ofSeconds(10);
+
+    private static final int NOT_STARTED_IN_A_ROW_MAX = 100;
 
     private final List<String> command;
     private final EventEnvironment environment;
     private final Duration timeout;
     private final WorkState state;
+    private final Processes processes;
+    private final Suspects suspects = new Suspects();
+    private final AtomicInteger running = new AtomicInteger();
+    /** The last message whose command could not run, unless another one has run since. */
+    private volatile @Nullable NotStarted notStarted;
+
+    private record NotStarted(String why, long emptyClaims) {}
 
     /** @throws Misuse there is no such program */
     CommandHandler(List<String> command, EventEnvironment environment, Duration timeout, WorkState state)
             throws Misuse {
-        requireProgram(command.getFirst());
+        Programs.require(command.getFirst());
         this.command = command;
         this.environment = environment;
         this.timeout = timeout;
         this.state = state;
-    }
-
-    private static void requireProgram(String program) throws Misuse {
-        String path = System.getenv("PATH");
-        // Windows has rules of its own. There, the first start tells.
-        if (path == null || File.separatorChar != '/') {
-            return;
-        }
-        try {
-            boolean found = program.contains("/")
-                    ? isProgram(Path.of(program))
-                    : Stream.of(path.split(":", -1))
-                            .anyMatch(directory -> isProgram(new File(directory.isEmpty() ? "." : directory, program)));
-            if (!found) {
-                throw new Misuse("Can't run '" + program + "': " + whyNot(program));
-            }
-        } catch (InvalidPathException e) {
-            throw new Misuse("Can't run '" + program + "': its name does not fit the locale. Set LC_ALL=C.UTF-8.");
-        }
-    }
-
-    private static boolean isProgram(Path file) {
-        return isProgram(file.toFile());
-    }
-
-    private static boolean isProgram(File file) {
-        return file.isFile() && file.canExecute();
-    }
-
-    private static String whyNot(String program) {
-        if (Files.isRegularFile(Path.of(program))) {
-            return program.contains("/")
-                    ? "it is not executable."
-                    : "it is not on the PATH. For the file in this directory, write ./" + program + ".";
-        }
-        return "there is no such program."
-                + (program.contains(" ") ? " Give each argument separately, or use: -- sh -c 'COMMAND'" : "");
+        this.processes = new Processes();
     }
 
     @Override
     public void handle(Event event) throws InterruptedException, DeliveryFailed {
+        running.incrementAndGet();
+        try {
+            decide(event, run(event));
+        } finally {
+            running.decrementAndGet();
+        }
+    }
+
+    private int run(Event event) throws InterruptedException, DeliveryFailed {
         Process process = start(event);
+        long endNanos = System.nanoTime() + timeout.toNanos();
+        boolean succeeded = false;
         try {
             if (!process.waitFor(timeout)) {
                 throw new DeliveryFailed("the command took longer than " + Output.duration(timeout.toMillis()));
             }
+            succeeded = process.exitValue() == 0;
+            return process.exitValue();
         } finally {
-            if (process.isAlive()) {
-                end(process);
+            if (succeeded) {
+                processes.endLater(process, endNanos);
+            } else {
+                processes.end(process);
             }
         }
-        int code = process.exitValue();
+    }
+
+    private void decide(Event event, int code) throws InterruptedException, DeliveryFailed {
+        if (NOT_STARTED.contains(code)) {
+            blame(event, "exit code " + code + ", which means that a program could not be run");
+        }
+        suspects.gotThrough(event);
+        notStarted = null;
         if (code == 0) {
             return;
         }
         if (code == REJECT) {
             throw new RejectException("exit code " + code);
-        }
-        if (NOT_STARTED.contains(code)) {
-            throw state.giveUp(
-                    "The command ended with exit code " + code + ", which means that a program could not be run.");
         }
         if (SIGNALLED.contains(code) && state.awaitStop(SIGNAL_SPREAD)) {
             throw WorkState.stopped();
@@ -112,17 +101,48 @@ final class CommandHandler implements EventHandler {
         throw new DeliveryFailed("exit code " + code);
     }
 
+    /** Always throws. The deployment may be broken, or only this message needs the missing program. */
+    private void blame(Event event, String reason) throws DeliveryFailed {
+        if (suspects.failed(event)) {
+            throw new DeliveryFailed(reason);
+        }
+        String why = "The command for " + WorkState.name(event) + " ended with " + reason + ".";
+        notStarted = new NotStarted(why, state.emptyClaims());
+        Output.warn(WorkState.name(event) + " was given back without counting: " + reason + ".");
+        if (suspects.inARow() >= NOT_STARTED_IN_A_ROW_MAX) {
+            var unused = state.giveUp(why + " So did the " + (NOT_STARTED_IN_A_ROW_MAX - 1) + " before it.");
+        }
+        throw new ReturnException(reason, NOT_STARTED_DELAY);
+    }
+
+    /**
+     * Stops the worker if the last command could not run, and there is no other message to try.
+     *
+     * @param evenIfOthersRan otherwise a worker that has seen its command run keeps waiting for more messages
+     */
+    void giveUpIfNothingRuns(boolean evenIfOthersRan) {
+        boolean idle = running.get() == 0;
+        NotStarted last = notStarted;
+        if (idle
+                && last != null
+                && state.emptyClaims() > last.emptyClaims()
+                && (evenIfOthersRan || !suspects.hasAnyGotThrough())) {
+            var unused = state.giveUp(last.why());
+        }
+    }
+
     /** The input is a private file without a name. Through a pipe, a command would take half a payload for the whole if this process died. */
     private Process start(Event event) {
-        var builder = new ProcessBuilder(command).inheritIO();
+        var builder = processes.builder(command).inheritIO();
         environment.describe(event, builder.environment());
         File input = null;
         try {
             input = Files.createTempFile("keptlog-work-", null).toFile();
             Files.write(input.toPath(), event.payload());
-            return builder.redirectInput(input).start();
+            return processes.start(builder.redirectInput(input));
         } catch (IOException e) {
-            throw state.giveUp("Can't start the command: " + Output.reason(e).strip() + ".");
+            throw state.giveUp("Can't start the command for " + WorkState.name(event) + ": "
+                    + Output.reason(e).strip() + ".");
         } finally {
             if (input != null && !input.delete()) {
                 input.deleteOnExit();
@@ -130,21 +150,8 @@ final class CommandHandler implements EventHandler {
         }
     }
 
-    /** Also ends what the command has started, so that nothing works on a message that another worker gets. */
-    private static void end(Process process) {
-        List<ProcessHandle> all = withDescendants(process.toHandle()).toList();
-        all.forEach(ProcessHandle::destroy);
-        CompletableFuture.allOf(all.stream().map(ProcessHandle::onExit).toArray(CompletableFuture<?>[]::new))
-                .completeOnTimeout(null, KILL_AFTER.toMillis(), TimeUnit.MILLISECONDS)
-                .join();
-        all.stream()
-                .filter(ProcessHandle::isAlive)
-                .flatMap(CommandHandler::withDescendants)
-                .toList()
-                .forEach(ProcessHandle::destroyForcibly);
-    }
-
-    private static Stream<ProcessHandle> withDescendants(ProcessHandle process) {
-        return Stream.concat(Stream.of(process), process.descendants());
+    @Override
+    public void close() {
+        processes.close();
     }
 }

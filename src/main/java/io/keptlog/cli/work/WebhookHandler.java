@@ -9,6 +9,7 @@ import io.keptlog.client.EventHandler;
 import io.keptlog.client.RejectException;
 import io.keptlog.client.RetryException;
 import io.keptlog.client.ReturnException;
+import io.keptlog.client.internal.HostNames;
 import io.keptlog.client.internal.NoReply;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -32,16 +33,24 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
+import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
 
 /** Posts each event to one URL, and turns the status into the event's outcome. Never prints the URL, which may hold a secret. Thread-safe. */
 final class WebhookHandler implements EventHandler, AutoCloseable {
     private static final int UNPROCESSABLE = 422;
-    private static final Set<Integer> OVERLOADED = Set.of(429, 502, 503, 504);
+    /** The endpoint says that it takes no message now. */
+    private static final Set<Integer> UNAVAILABLE = Set.of(429, 503);
+    /** A proxy has no answer from the endpoint, which is away or has choked on this message. */
+    private static final Set<Integer> FROM_GATEWAY = Set.of(502, 504);
+
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(10);
     private static final Duration PAUSE = Duration.ofSeconds(1);
     private static final Duration PAUSE_MAX = Duration.ofMinutes(1);
+    /** So that other messages go first when the endpoint is back. */
+    private static final Duration AFTER_A_CRASH = Duration.ofSeconds(10);
+
     private static final Duration RETRY_AFTER_MAX = Duration.ofDays(1);
 
     private final URI url;
@@ -49,6 +58,8 @@ final class WebhookHandler implements EventHandler, AutoCloseable {
     private final WebhookSigner signer;
     private final Duration timeout;
     private final WorkState state;
+    private final Suspects suspects = new Suspects();
+    private final @Nullable SSLContext trust;
     private final HttpClient http;
     /** No thread posts before this time. */
     private final AtomicLong notBeforeNanos = new AtomicLong(System.nanoTime());
@@ -60,11 +71,16 @@ final class WebhookHandler implements EventHandler, AutoCloseable {
         this.signer = signer;
         this.timeout = timeout;
         this.state = state;
+        this.trust = caFile == null ? null : ServerClient.trusting(caFile);
+        this.http = newClient();
+    }
+
+    private HttpClient newClient() {
         HttpClient.Builder builder = HttpClient.newBuilder()
                 .version(HttpClient.Version.HTTP_1_1)
                 // A connection that never comes about must not look like a slow reply, which would count.
                 .connectTimeout(shorter(CONNECT_TIMEOUT, timeout.dividedBy(2).plusNanos(1)));
-        this.http = (caFile == null ? builder : builder.sslContext(ServerClient.trusting(caFile))).build();
+        return (trust == null ? builder : builder.sslContext(trust)).build();
     }
 
     private static URI parse(String text) throws Misuse {
@@ -72,7 +88,8 @@ final class WebhookHandler implements EventHandler, AutoCloseable {
         try {
             url = HttpRequest.newBuilder(URI.create(text.strip())).build().uri();
         } catch (IllegalArgumentException e) {
-            throw new Misuse("--post-to must be a URL such as https://example.org/hook.");
+            throw new Misuse(
+                    "--post-to must be a URL such as https://example.org/hook." + HostNames.advice(text.strip()));
         }
         if (url.getRawUserInfo() != null) {
             throw new Misuse("--post-to must not contain a username or password. The signature proves who sends.");
@@ -90,57 +107,103 @@ final class WebhookHandler implements EventHandler, AutoCloseable {
         }
         HttpResponse<Void> response = post(event);
         int status = response.statusCode();
+        String reason = "HTTP status " + status;
+        Optional<Duration> asked = response.headers()
+                .firstValue("Retry-After")
+                .flatMap(WebhookHandler::retryAfter)
+                .map(time -> shorter(time, RETRY_AFTER_MAX));
+        if (UNAVAILABLE.contains(status) || FROM_GATEWAY.contains(status)) {
+            // A message that is refused while others get through must not pause them.
+            boolean toBlame = suspects.failed(event);
+            if (!toBlame) {
+                markAway(" answers with " + reason + ".", asked.orElse(PAUSE));
+            }
+            if (!toBlame || UNAVAILABLE.contains(status)) {
+                throw new ReturnException(reason, asked.orElse(Duration.ZERO));
+            }
+        } else {
+            suspects.gotThrough(event);
+            state.back(endpoint);
+        }
         if (status / 100 == 2) {
             return;
         }
         if (status == HttpURLConnection.HTTP_GONE) {
-            throw state.giveUp(endpoint + " answered 410 Gone, so it wants no more messages.");
+            throw state.giveUp(
+                    endpoint + " answered " + WorkState.name(event) + " with 410 Gone, so it wants no more messages.");
         }
-        String reason = "HTTP status " + status;
         if (status == UNPROCESSABLE) {
             throw new RejectException(reason);
         }
-        Optional<Duration> asked = response.headers().firstValue("Retry-After").flatMap(WebhookHandler::retryAfter);
-        if (OVERLOADED.contains(status)) {
-            pause(shorter(asked.orElse(PAUSE), PAUSE_MAX));
-        }
         if (asked.isPresent()) {
-            throw new RetryException(reason, shorter(asked.get(), RETRY_AFTER_MAX));
+            throw RetryException.notBefore(reason, asked.get());
         }
         throw new DeliveryFailed(reason);
     }
 
     private HttpResponse<Void> post(Event event) throws InterruptedException, DeliveryFailed {
-        HttpRequest.Builder request = HttpRequest.newBuilder(url).POST(BodyPublishers.ofByteArray(event.payload()));
-        WebhookHeaders.of(event, signer).forEach(request::header);
+        HttpRequest.Builder builder = HttpRequest.newBuilder(url).POST(BodyPublishers.ofByteArray(event.payload()));
+        WebhookHeaders.of(event, signer).forEach(builder::header);
+        HttpRequest request = builder.build();
+        long endNanos = System.nanoTime() + timeout.toNanos();
+        boolean mayHaveArrived = false;
         try {
-            HttpResponse<Void> response = exchange(request.build());
-            state.back(endpoint);
-            return response;
+            try {
+                return exchange(http, request, endNanos);
+            } catch (IOException e) {
+                if (isNotConnected(e) || e.getCause() instanceof TimeoutException) {
+                    throw e;
+                }
+                mayHaveArrived = true;
+                return onNewConnection(request, endNanos);
+            }
         } catch (IOException e) {
             if (NoReply.isTlsMismatch(e)) {
                 throw state.giveUp(endpoint + " has no certificate that is trusted (see --post-ca-file): "
                         + Output.reason(e) + ".");
             }
-            if (e instanceof ConnectException
-                    || e instanceof HttpConnectTimeoutException
-                    || e instanceof SSLHandshakeException) {
-                // The endpoint has not seen the message, so the message cannot be the cause.
-                state.away(
-                        endpoint,
-                        endpoint + " can't be reached" + (e.getMessage() == null ? "." : ": " + e.getMessage() + "."));
-                pause(PAUSE);
-                throw new ReturnException("The endpoint is away.");
+            String reason = "no reply: " + Output.reason(e);
+            // The message may have crashed the endpoint, but a port forwarder also closes connections while it is down.
+            if (e.getCause() instanceof TimeoutException || (mayHaveArrived && suspects.failed(event))) {
+                throw new DeliveryFailed(reason);
             }
-            throw new DeliveryFailed("no reply: " + Output.reason(e));
+            markAway(" can't be reached" + (e.getMessage() == null ? "." : ": " + e.getMessage() + "."), PAUSE);
+            throw mayHaveArrived ? new ReturnException(reason, AFTER_A_CRASH) : new ReturnException(reason);
         }
     }
 
-    /** Waits for the body too. A request's own timeout ends when the headers arrive. */
-    private HttpResponse<Void> exchange(HttpRequest request) throws IOException, InterruptedException {
-        Future<HttpResponse<Void>> response = http.sendAsync(request, BodyHandlers.discarding());
+    private static boolean isNotConnected(IOException e) {
+        return e instanceof ConnectException
+                || e instanceof HttpConnectTimeoutException
+                || e instanceof SSLHandshakeException
+                || NoReply.isTlsMismatch(e);
+    }
+
+    /**
+     * Many endpoints close a connection after their reply or when it is idle, without saying so, and the next request on it fails. A client does not
+     * tell whether it has reused a connection, and only a new client is sure not to.
+     */
+    private HttpResponse<Void> onNewConnection(HttpRequest request, long endNanos)
+            throws IOException, InterruptedException {
+        HttpClient fresh = newClient();
         try {
-            return response.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
+            return exchange(fresh, request, endNanos);
+        } finally {
+            fresh.shutdownNow();
+        }
+    }
+
+    private void markAway(String how, Duration pause) {
+        state.away(endpoint, endpoint + how);
+        pause(shorter(pause, PAUSE_MAX));
+    }
+
+    /** Waits for the body too. A request's own timeout ends when the headers arrive. */
+    private HttpResponse<Void> exchange(HttpClient client, HttpRequest request, long endNanos)
+            throws IOException, InterruptedException {
+        Future<HttpResponse<Void>> response = client.sendAsync(request, BodyHandlers.discarding());
+        try {
+            return response.get(endNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
         } catch (TimeoutException e) {
             throw new IOException("it took longer than " + Output.duration(timeout.toMillis()), e);
         } catch (ExecutionException e) {

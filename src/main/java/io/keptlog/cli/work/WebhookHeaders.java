@@ -8,6 +8,7 @@ import io.keptlog.client.Event;
 import io.keptlog.client.Header;
 import java.time.Instant;
 import java.util.Base64;
+import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
@@ -22,6 +23,8 @@ final class WebhookHeaders {
     private static final Pattern PLAIN = Pattern.compile("(?! )[\\x20-\\x7e]*(?<! )");
     private static final Pattern NOT_IN_A_NAME = Pattern.compile("[^a-z0-9_.-]");
     private static final Pattern WITHOUT_PREFIX = Pattern.compile("traceparent|tracestate|ce-.+");
+    /** What CloudEvents' HTTP binding escapes. The server stores a header as it was sent, so escapes that are there already stay. */
+    private static final Pattern TO_ESCAPE = Pattern.compile("[^\\x21-\\x7e]|\"|%(?!\\p{XDigit}{2})");
 
     private final Map<String, String> headers = new LinkedHashMap<>();
     private int room = OF_EVENT_MAX_BYTES;
@@ -44,7 +47,6 @@ final class WebhookHeaders {
         headers.put("webhook-timestamp", Long.toString(now));
         headers.put("webhook-signature", signer.sign(id, now, event.payload()));
         headers.put("User-Agent", "keptlog-work");
-        headers.put("Content-Type", "application/octet-stream");
         headers.put("Keptlog-Partition", Integer.toString(event.partition()));
         headers.put("Keptlog-Offset", Long.toString(event.offset()));
         headers.put("Keptlog-Delivery-Count", Integer.toString(event.deliveryCount()));
@@ -63,13 +65,24 @@ final class WebhookHeaders {
             String name = NOT_IN_A_NAME
                     .matcher(header.name().toLowerCase(Locale.ROOT))
                     .replaceAll("_");
-            put(WITHOUT_PREFIX.matcher(name).matches() ? name : "Keptlog-Header-" + name, header.value());
+            put(
+                    WITHOUT_PREFIX.matcher(name).matches() ? name : "Keptlog-Header-" + name,
+                    name.startsWith("ce-") ? percentEncoded(header.value()) : header.value());
         }
         if (leftOut > 0) {
             Output.warn(WorkState.name(event) + " is posted without " + leftOut
                     + " of its headers, because they and its key may have " + Output.size(OF_EVENT_MAX_BYTES)
                     + " together.");
         }
+    }
+
+    private static byte[] percentEncoded(byte[] value) {
+        return TO_ESCAPE
+                .matcher(new String(value, ISO_8859_1))
+                .replaceAll(one -> "%"
+                        + HexFormat.of().withUpperCase().toHexDigits((byte)
+                                one.group().charAt(0)))
+                .getBytes(ISO_8859_1);
     }
 
     private void put(String name, byte[] value) {

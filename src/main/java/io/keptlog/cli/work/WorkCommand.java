@@ -38,8 +38,8 @@ import tools.jackson.databind.JsonNode;
             "Runs a command for each message, or posts it to a URL. Workers of one group share the messages; those of one key stay in order."
                     + " Creates the group if it does not exist.",
             "The command gets the payload on standard input, and KEPTLOG_KEY, KEPTLOG_OFFSET, KEPTLOG_DELIVERY_COUNT, KEPTLOG_HEADER_NAME and"
-                    + " more in its environment. Its exit code decides: 0 acknowledges the message, 65 makes it a dead letter, 126 and 127 stop"
-                    + " the worker, and any other retries it."
+                    + " more in its environment. Its exit code decides: 0 acknowledges the message, 65 makes it a dead letter, and any other"
+                    + " retries it. 126 and 127 stop the worker if the command runs for no message."
         },
         footer = {
             "Example: keptlog work shop orders --group billing --parallel 4 -- ./handle.sh",
@@ -142,16 +142,14 @@ public final class WorkCommand extends ServerCommand {
         Duration limit = Objects.requireNonNullElse(timeout, postTo == null ? COMMAND_TIMEOUT : POST_TIMEOUT);
         if (postTo == null) {
             Map<String, String> names = Map.of("STREAM", topic.stream(), "TOPIC", topic.topic(), "GROUP", group);
-            work(
-                    client,
-                    state,
-                    limit,
-                    new CommandHandler(command, new EventEnvironment(names, keptVariables), limit, state));
+            try (var handler = new CommandHandler(command, new EventEnvironment(names, keptVariables), limit, state)) {
+                work(client, state, limit, handler, () -> handler.giveUpIfNothingRuns(untilEmpty));
+            }
             return;
         }
         WebhookSigner signer = WebhookSigner.load(secretFile, System.getenv());
         try (var webhook = new WebhookHandler(postTo, signer, postCaFile, limit, state)) {
-            work(client, state, limit, webhook);
+            work(client, state, limit, webhook, () -> {});
         }
     }
 
@@ -175,7 +173,8 @@ public final class WorkCommand extends ServerCommand {
         }
     }
 
-    private void work(ServerClient client, WorkState state, Duration limit, EventHandler handler)
+    /** @param watch runs several times a second */
+    private void work(ServerClient client, WorkState state, Duration limit, EventHandler handler, Runnable watch)
             throws IOException, InterruptedException {
         String groupPath = topic.path() + ServerClient.path("consumer-groups", group);
         lookAtGroup(client, groupPath);
@@ -190,6 +189,7 @@ public final class WorkCommand extends ServerCommand {
             try {
                 while (!state.awaitStop(WorkState.LOOK_INTERVAL)) {
                     state.giveUpIfAwayTooLong();
+                    watch.run();
                     if (untilEmpty && backlog.isFinished(state.emptyClaims())) {
                         break;
                     }
