@@ -9,6 +9,7 @@ import io.keptlog.archive.store.ArchiveUrl;
 import io.keptlog.archive.store.ObjectStore;
 import io.keptlog.cli.terminal.Impossible;
 import io.keptlog.cli.terminal.Misuse;
+import io.keptlog.cli.terminal.MomentConverter;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.Progress;
@@ -54,7 +55,7 @@ public final class RestoreCommand implements Callable<Integer> {
     @Option(
             names = "--until",
             paramLabel = "TIME",
-            converter = UntilConverter.class,
+            converter = MomentConverter.class,
             description = "The newest moment at or before this time, such as 2026-12-24T18:00:00Z.")
     private @Nullable Instant until;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.produce;
 
-import io.keptlog.cli.terminal.Moment;
+import io.keptlog.cli.terminal.MomentConverter;
 import io.keptlog.cli.terminal.Time;
 import java.time.Duration;
 import java.time.Instant;
@@ -43,7 +43,7 @@ final class EventOptions {
     @Option(
             names = "--deliver-at",
             paramLabel = "TIME",
-            converter = Moment.class,
+            converter = MomentConverter.class,
             description = "Workers get the messages no earlier than this, such as 2026-12-24T18:00:00Z.")
     @Nullable
     Instant deliverAt;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.keptlog.cli.archive;
+package io.keptlog.cli.terminal;
 
 import java.time.Instant;
 import java.time.OffsetDateTime;
@@ -8,8 +8,8 @@ import java.util.Locale;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Reads a point in time. One without a zone is refused, because a wrong guess would silently restore another hour. */
-final class UntilConverter implements ITypeConverter<Instant> {
+/** Reads a point in time. One without a zone is refused, because a wrong guess would silently mean another hour. */
+public final class MomentConverter implements ITypeConverter<Instant> {
     @Override
     public Instant convert(String text) {
         String iso = text.strip()
