@@ -20,6 +20,7 @@ try() {
 mvn -B -ntp -q -Pquick package -DskipTests || exit 1
 try mvn -B -ntp -Pci verify -Dincluded.tags=release -Dexcluded.tags=never
 try mvn -B -ntp -Pci verify -Dtest=NoSuch -Dsurefire.failIfNoSpecifiedTests=false -Dit.test=SoakIT -Dsoak.seconds=$((minutes * 20))
+try checks/central.sh
 try checks/iggy.sh
 try checks/histories.sh $((minutes * 60))
 try mvn -B -ntp -Pci verify -Dtest=ClaimHistoryTest -Dclaims.histories=$((minutes * 100)) -Dit.test=JobsUnderKillsIT -Dclaims.jobs=100000 -Dclaims.kills=5
