@@ -6,18 +6,21 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.apache.coyote.Processor;
 import org.apache.coyote.http11.Http11NioProtocol;
 import org.apache.coyote.http11.Http11Processor;
+import org.apache.tomcat.util.buf.MessageBytes;
 import org.apache.tomcat.util.net.AbstractEndpoint.Handler.SocketState;
 import org.apache.tomcat.util.net.NioChannel;
 import org.apache.tomcat.util.net.NioEndpoint;
 import org.apache.tomcat.util.net.SocketBufferHandler;
 import org.apache.tomcat.util.net.SocketEvent;
 import org.apache.tomcat.util.net.SocketWrapperBase;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tomcat's HTTP connector, with limits that keep a few clients from occupying all connections.
@@ -78,10 +81,28 @@ public final class HttpProtocol extends Http11NioProtocol {
         return getConnectionTimeout();
     }
 
-    /** Closes a connection whose headers take too long. */
+    /** Closes a connection whose headers take too long, and accepts more host names than Tomcat. */
     private final class HeadDeadline extends Http11Processor {
         HeadDeadline() {
             super(HttpProtocol.this, HttpProtocol.this.getAdapter());
+        }
+
+        /** Docker Compose makes host names with underscores. RFC 3986 allows them, so Tomcat gets to check the name with letters in their place. */
+        @Override
+        protected void parseHost(@Nullable MessageBytes host) {
+            if (host == null || host.isNull() || host.getByteChunk().indexOf('_', 0) < 0) {
+                super.parseHost(host);
+                return;
+            }
+            String sent = host.getByteChunk().toString();
+            byte[] plain = sent.replace('_', 'x').getBytes(StandardCharsets.ISO_8859_1);
+            MessageBytes checked = MessageBytes.newInstance();
+            checked.setBytes(plain, 0, plain.length);
+            super.parseHost(checked);
+            if (!request.serverName().isNull()) {
+                request.serverName()
+                        .setString(sent.substring(0, request.serverName().getLength()));
+            }
         }
 
         /** Called whenever a part of the headers arrives; LONG means that they are not complete yet. */
