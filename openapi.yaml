@@ -27,6 +27,8 @@ tags:
   name: Events
 - description: Send and read the same messages as Iggy's clients do.
   name: Messages
+- description: Secret URLs for webhooks and web pages.
+  name: Inboxes and read links
 - description: Store how far a consumer has read.
   name: Consumer offsets
 - description: Share work among several programs and see their lag.
@@ -2609,7 +2611,8 @@ paths:
         name: keep_headers
         schema:
           type: string
-      - description: The request header that serves as Idempotency-Key.
+      - description: "The request header that serves as Idempotency-Key, or a JSON\
+          \ pointer to each event's own id."
         in: query
         name: id_from
         schema:
@@ -2885,6 +2888,149 @@ paths:
       summary: Download one payload
       tags:
       - Events
+  /streams/{stream_id}/topics/{topic_id}/inboxes:
+    get:
+      description: Needs manage_topic. Calls through other brokers of a cluster appear
+        within about a minute.
+      operationId: listInboxes
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  $ref: "#/components/schemas/InboxInfo"
+          description: OK
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+      summary: List the inboxes of a topic
+      tags:
+      - Inboxes and read links
+    post:
+      description: "Needs manage_topic. Whoever has the URL can POST events to this\
+        \ topic, with your permissions and without credentials. The URL is shown only\
+        \ in this reply. A name that is taken gets 409."
+      operationId: createInbox
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/CreateInbox"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/InboxInfo"
+          description: OK
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Create an inbox
+      tags:
+      - Inboxes and read links
+  /streams/{stream_id}/topics/{topic_id}/inboxes/{name}:
+    delete:
+      description: Needs manage_topic. Its URL stops working at once.
+      operationId: deleteInbox
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: github
+        in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      responses:
+        "204":
+          description: No Content
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Delete an inbox
+      tags:
+      - Inboxes and read links
   /streams/{stream_id}/topics/{topic_id}/messages:
     get:
       description: "Needs poll_messages. With Accept: application/octet-stream, the\
@@ -3976,6 +4122,63 @@ paths:
       summary: Delete all messages of a topic
       tags:
       - Topics
+  /streams/{stream_id}/topics/{topic_id}/read-links:
+    post:
+      description: "Needs poll_messages. A GET of the link reads this topic's events,\
+        \ with the same parameters and formats, without credentials and from any origin.\
+        \ Nothing is stored. The link ends when it expires, when you lose the permission,\
+        \ or with the token or password that made it."
+      operationId: createReadLink
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/CreateReadLink"
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ReadLink"
+          description: OK
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Make a read link
+      tags:
+      - Inboxes and read links
   /users:
     get:
       description: Needs read_users.
@@ -5084,6 +5287,44 @@ components:
             max_deliveries: 5
       required:
       - name
+    CreateInbox:
+      type: object
+      example:
+        name: github
+        id_from: X-GitHub-Delivery
+        keep_headers:
+        - X-GitHub-Event
+      properties:
+        id_from:
+          type:
+          - string
+          - "null"
+          description: "A header with the id of a request, or a JSON pointer to the\
+            \ id of each event. A repeat within the topic's idempotency_window is\
+            \ not stored, whatever its body."
+        keep_headers:
+          type:
+          - array
+          - "null"
+          description: Request headers to store with the events.
+          items:
+            type: string
+        key_from:
+          type:
+          - string
+          - "null"
+          description: "A JSON pointer to each event's key, such as /customer/id."
+        name:
+          type: string
+          description: 1 to 255 bytes.
+          example: github
+        split:
+          type:
+          - string
+          - "null"
+          description: "lines, array or none. By default the content type decides."
+      required:
+      - name
     CreatePartitions:
       type: object
       properties:
@@ -5094,6 +5335,17 @@ components:
           example: 2
       required:
       - partitions_count
+    CreateReadLink:
+      type: object
+      description: "expiry is the link's lifetime: a duration from 1s to 1d, or microseconds.\
+        \ Default 1h."
+      example:
+        expiry: 15m
+      properties:
+        expiry:
+          oneOf:
+          - $ref: "#/components/schemas/OptionText"
+          - type: "null"
     CreateTokenRequest:
       type: object
       properties:
@@ -5949,6 +6201,70 @@ components:
           type: integer
           format: int32
           description: User id; root is 0.
+    InboxInfo:
+      type: object
+      properties:
+        created_at:
+          type: integer
+          format: int64
+          description: Microseconds since the epoch.
+        created_by:
+          type:
+          - string
+          - "null"
+          description: Null if that user was deleted.
+        id_from:
+          type:
+          - string
+          - "null"
+        keep_headers:
+          type: array
+          items:
+            type: string
+        key_from:
+          type:
+          - string
+          - "null"
+        last_called_at:
+          type:
+          - integer
+          - "null"
+          format: int64
+          description: Microseconds since the epoch; null if it was never called.
+        last_refusal:
+          oneOf:
+          - $ref: "#/components/schemas/InboxRefusal"
+          - type: "null"
+        name:
+          type: string
+        path:
+          type:
+          - string
+          - "null"
+          description: "The end of the URL, for senders that reach the server by another\
+            \ address."
+        split:
+          type:
+          - string
+          - "null"
+        url:
+          type:
+          - string
+          - "null"
+          description: Only when the inbox is created. With the address by which that
+            request has reached the server.
+    InboxRefusal:
+      type: object
+      description: The error with which an inbox has last answered a request.
+      properties:
+        at:
+          type: integer
+          format: int64
+          description: Microseconds since the epoch.
+        code:
+          type: string
+        reason:
+          type: string
     KeptDepth:
       type: object
       description: What the partition's owner found when it checked the copies in
@@ -6518,6 +6834,20 @@ components:
         token:
           type: string
           description: Shown only once.
+    ReadLink:
+      type: object
+      properties:
+        expiry_at:
+          type: integer
+          format: int64
+          description: Microseconds since the epoch.
+        path:
+          type: string
+          description: "The end of the URL, for pages that reach the server by another\
+            \ address."
+        url:
+          type: string
+          description: With the address by which this request has reached the server.
     RecoveryReply:
       type: object
       description: What recovery found and did. Ranges exclude their end; −1 where
@@ -6566,6 +6896,11 @@ components:
           - "null"
           format: date-time
           description: When somebody resolved the report.
+        restore:
+          description: Only in the report of a restore from an archive.
+          oneOf:
+          - $ref: "#/components/schemas/Restore"
+          - type: "null"
         stream_id:
           type:
           - integer
@@ -6650,6 +6985,42 @@ components:
           example: first
       required:
       - to
+    Restore:
+      type: object
+      description: The state that a restore has brought back.
+      properties:
+        commit:
+          type: integer
+          format: int64
+          description: The number of the archive's commit.
+        moment:
+          type: string
+          format: date-time
+          description: Everything that was written after this time is missing.
+        partitions:
+          type: array
+          items:
+            $ref: "#/components/schemas/RestoredPartition"
+        took_over:
+          type: boolean
+          description: Whether the restore fenced the old server.
+    RestoredPartition:
+      type: object
+      properties:
+        from_offset:
+          type: integer
+          format: int64
+          description: Messages may be missing from this offset on. New messages get
+            the same offsets.
+        partition_id:
+          type: integer
+          format: int32
+        stream_id:
+          type: integer
+          format: int32
+        topic_id:
+          type: integer
+          format: int32
     SendMessages:
       type: object
       description: "Messages for one partition. Unknown members are refused here.\

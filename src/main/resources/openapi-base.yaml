@@ -24,6 +24,7 @@ tags:
   - {name: Topics, description: A topic stores messages and defines their durability.}
   - {name: Events, description: Send anything and read it from all partitions at once.}
   - {name: Messages, description: Send and read the same messages as Iggy's clients do.}
+  - {name: Inboxes and read links, description: Secret URLs for webhooks and web pages.}
   - {name: Consumer offsets, description: Store how far a consumer has read.}
   - {name: Consumer groups, description: Share work among several programs and see their lag.}
   - {name: Claims, description: Workers of a group take messages on a lease and acknowledge them.}
@@ -237,7 +238,7 @@ paths:
           description: The partition of all events. Without it, their keys choose.
           schema: {type: integer, format: int64, minimum: 0, maximum: 4294967295}
         - {name: keep_headers, in: query, description: "Request headers to store with the events, separated by commas.", schema: {type: string}}
-        - {name: id_from, in: query, description: The request header that serves as Idempotency-Key., schema: {type: string}}
+        - {name: id_from, in: query, description: "The request header that serves as Idempotency-Key, or a JSON pointer to each event's own id.", schema: {type: string}}
         - {name: deliver_at, in: query, description: "No group gets the events before this RFC 3339 time, at most 366 days ahead.", schema: {type: string}}
         - {name: deliver_after, in: query, description: "The same as a duration from now, such as 15m.", schema: {type: string}}
         - name: Idempotency-Key

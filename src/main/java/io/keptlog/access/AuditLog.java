@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.access;
 
+import io.keptlog.domain.Secrets;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.slf4j.Logger;
@@ -33,7 +34,7 @@ public final class AuditLog {
 
     /** Writes an entry with these members. */
     public static void write(Map<String, Object> entry) {
-        entry.replaceAll((member, value) -> value instanceof String text ? cut(text) : value);
+        entry.replaceAll((member, value) -> value instanceof String text ? cut(Secrets.hidden(text)) : value);
         LOG.info(JSON.writeValueAsString(entry));
     }
 

@@ -10,8 +10,6 @@ import java.nio.charset.StandardCharsets;
 import java.time.InstantSource;
 import java.util.Base64;
 import org.jspecify.annotations.Nullable;
-import org.springframework.security.core.context.SecurityContext;
-import org.springframework.security.core.context.SecurityContextHolder;
 
 /**
  * Authenticates a request by its Authorization header: {@code Bearer} with an access token (JWT) or a personal access token, or {@code
@@ -81,7 +79,7 @@ public final class Authenticator {
         return authenticate(header, address);
     }
 
-    private void requireCompleteCatalog() {
+    void requireCompleteCatalog() {
         if (users.mayBeOutdated()) {
             throw new KeptlogException(
                     ErrorCode.CATALOG_FENCED,
@@ -112,13 +110,7 @@ public final class Authenticator {
      * @throws KeptlogException from the authentication or the check; the request must end
      */
     public void recheck(@Nullable String header, String address, Runnable check) {
-        SecurityContext before = SecurityContextHolder.getContext();
-        try {
-            authenticate(header, address).enter();
-            check.run();
-        } finally {
-            SecurityContextHolder.setContext(before);
-        }
+        authenticate(header, address).run(check);
     }
 
     /**

@@ -5,8 +5,10 @@ import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.service.users.TokenService;
 import java.security.Principal;
 import java.util.List;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.springframework.security.authentication.UsernamePasswordAuthenticationToken;
+import org.springframework.security.core.context.SecurityContext;
 import org.springframework.security.core.context.SecurityContextHolder;
 import org.springframework.security.core.context.SecurityContextImpl;
 
@@ -16,9 +18,24 @@ import org.springframework.security.core.context.SecurityContextImpl;
  * @param username as of the authentication
  * @param session the access token (JWT) of the request, or null for a password or a personal access token
  * @param personalToken digest of the personal access token that was sent, or that the session was created from, or null
+ * @param url the secret URL by which somebody acts for this user, or null
  */
-public record Caller(int userId, String username, @Nullable Session session, @Nullable String personalToken)
+public record Caller(
+        int userId, String username, @Nullable Session session, @Nullable String personalToken, @Nullable Url url)
         implements Principal {
+    public Caller(int userId, String username, @Nullable Session session, @Nullable String personalToken) {
+        this(userId, username, session, personalToken, null);
+    }
+
+    /**
+     * An inbox or a read link.
+     *
+     * @param share whose share of the limits its requests use
+     * @param nanosLeft until it expires
+     * @param recheck throws when the URL is no longer valid
+     */
+    public record Url(int streamId, int topicId, int share, LongSupplier nanosLeft, Runnable recheck) {}
+
     /**
      * A verified access token.
      *
@@ -37,6 +54,11 @@ public record Caller(int userId, String username, @Nullable Session session, @Nu
                 owner.user().id(), owner.user().username(), null, owner.token().sha256Hex());
     }
 
+    /** Whose share of the limits this request uses. */
+    public int share() {
+        return url == null ? userId : url.share();
+    }
+
     @Override
     public String getName() {
         return username;
@@ -46,5 +68,16 @@ public record Caller(int userId, String username, @Nullable Session session, @Nu
     public void enter() {
         SecurityContextHolder.setContext(
                 new SecurityContextImpl(UsernamePasswordAuthenticationToken.authenticated(this, "", List.of())));
+    }
+
+    /** Runs a check as this caller, on any thread. */
+    public void run(Runnable check) {
+        SecurityContext before = SecurityContextHolder.getContext();
+        try {
+            enter();
+            check.run();
+        } finally {
+            SecurityContextHolder.setContext(before);
+        }
     }
 }

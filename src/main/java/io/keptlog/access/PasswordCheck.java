@@ -110,6 +110,17 @@ public final class PasswordCheck {
         throttle.attempt(network, digest(network, username), check);
     }
 
+    /**
+     * Counts a wrong secret in a URL as a failed login of its address.
+     *
+     * @param kind stands for the username in the audit log
+     * @throws KeptlogException TOO_MANY_LOGIN_ATTEMPTS
+     */
+    void wrongSecret(String kind, String address) {
+        throttle.failed(LoginThrottle.network(address));
+        AuditLog.loginFailed(kind, address);
+    }
+
     /** Clients that log in with the same password from different addresses share one hash computation. */
     private boolean matches(@Nullable UserEntry user, String password, String digest) {
         return once(

@@ -17,7 +17,8 @@ import org.springframework.context.annotation.Import;
 
 /** The services and codecs behind {@code …/events}. */
 @Configuration(proxyBeanMethods = false)
-@Import({FormatGate.class, EventSendService.class, EventReadService.class, EventWriter.class})
+@Import({FormatGate.class, EventSendService.class, EventReadService.class, EventWriter.class, InboxesConfiguration.class
+})
 class EventsConfiguration {
     @Bean
     EventCodec eventCodec(KeptlogProperties properties, BufferPool pool) {

@@ -118,6 +118,7 @@ public enum ErrorCode {
     INVALID_CURSOR(400),
     /** The idempotency key was used for another body; nothing was stored. */
     IDEMPOTENCY_KEY_REUSED(422),
+    INBOX_NAME_ALREADY_EXISTS(409),
     /** Some brokers of the cluster do not know the stored format that the request needs. */
     UPGRADE_IN_PROGRESS(503),
     /** Appended, but fsync failed: the messages may be stored or lost. */

@@ -3,6 +3,7 @@ package io.keptlog.http;
 
 import io.keptlog.access.AccessControl;
 import io.keptlog.access.Authenticator;
+import io.keptlog.access.Caller;
 import io.keptlog.domain.Identifier;
 import io.keptlog.service.catalog.CatalogService;
 import jakarta.servlet.http.HttpServletRequest;
@@ -77,8 +78,22 @@ public class ResourceAccess {
      * deleted, a permission withdrawn or a topic deleted.
      */
     public void again(HttpServletRequest request, Topic topic, TopicCheck check) {
-        authenticator.recheck(
-                request.getHeader(HttpHeaders.AUTHORIZATION), request.getRemoteAddr(), () -> topic(topic, check));
+        asCallerOf(request, () -> topic(topic, check)).run();
+    }
+
+    /** Returns what authenticates the request again and then runs the check. That works on any thread, also after the request has ended. */
+    public Runnable asCallerOf(HttpServletRequest request, Runnable check) {
+        Caller caller = access.current().orElse(null);
+        Caller.Url url = caller == null ? null : caller.url();
+        if (caller != null && url != null) {
+            return () -> {
+                url.recheck().run();
+                caller.run(check);
+            };
+        }
+        String credentials = request.getHeader(HttpHeaders.AUTHORIZATION);
+        String address = request.getRemoteAddr();
+        return () -> authenticator.recheck(credentials, address, check);
     }
 
     /**

@@ -8,6 +8,7 @@ import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.CatalogState.Tombstone;
 import io.keptlog.domain.catalog.StreamEntry;
+import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.catalog.UserEntry;
 import java.util.LinkedHashSet;
@@ -91,6 +92,9 @@ public final class CatalogJson {
         @JsonSubTypes.Type(value = CatalogChange.GroupCreated.class, name = "group_created"),
         @JsonSubTypes.Type(value = CatalogChange.GroupUpdated.class, name = "group_updated"),
         @JsonSubTypes.Type(value = CatalogChange.GroupDeleted.class, name = "group_deleted"),
+        @JsonSubTypes.Type(value = CatalogChange.InboxCreated.class, name = "inbox_created"),
+        @JsonSubTypes.Type(value = CatalogChange.InboxDeleted.class, name = "inbox_deleted"),
+        @JsonSubTypes.Type(value = CatalogChange.InboxesCalled.class, name = "inboxes_called"),
         @JsonSubTypes.Type(value = CatalogChange.UserCreated.class, name = "user_created"),
         @JsonSubTypes.Type(value = CatalogChange.UserUpdated.class, name = "user_updated"),
         @JsonSubTypes.Type(value = CatalogChange.PasswordChanged.class, name = "password_changed"),
@@ -114,6 +118,7 @@ public final class CatalogJson {
                 .enable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
                 .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
                 .addMixIn(CatalogChange.class, CatalogTypes.class)
+                .addMixIn(TopicEntry.class, StoredTopic.Converted.class)
                 .addMixIn(GroupEntry.class, StoredGroup.Converted.class)
                 .build();
 

@@ -44,8 +44,10 @@ class AuthorizationTest {
         calls.put("manage-topic", "PUT " + topic + " {'name': ''}");
         calls.put("partitions", "POST " + topic + "/partitions {'partitions_count': 0}");
         calls.put("segments", "DELETE " + topic + "/partitions/0?segments_count=1");
+        calls.put("inboxes", "GET " + topic + "/inboxes");
         calls.put("poll", "GET " + topic + "/messages");
         calls.put("offsets", "GET " + topic + "/consumer-offsets?consumer_id=99");
+        calls.put("read-link", "POST " + topic + "/read-links {}");
         calls.put("send", "POST " + topic + "/messages " + Client.batch(0, "x"));
         calls.put("barrier", "POST " + topic + "/partitions/0/flush");
         calls.put("flush", "GET " + topic + "/messages/flush/0/true");
@@ -66,6 +68,8 @@ class AuthorizationTest {
                 "DELETE " + topic + "/consumer-groups/0",
                 "PUT " + topic + "/consumer-offsets {'offset': 0}",
                 "DELETE " + topic + "/consumer-offsets/1",
+                "POST " + topic + "/inboxes {'name': 'hook'}",
+                "DELETE " + topic + "/inboxes/hook",
                 "GET /clients",
                 "GET /stats/history",
                 "GET /clients/1",
@@ -127,10 +131,11 @@ class AuthorizationTest {
         return String.join(" ", names);
     }
 
-    private static final String POLL = "poll offsets";
+    private static final String POLL = "poll offsets read-link";
     private static final String SEND = "send barrier flush";
     private static final String READ_TOPIC = "read-topic groups explain consumers ";
-    private static final String MANAGE_TOPIC = READ_TOPIC + "manage-topic partitions segments " + POLL + " " + SEND;
+    private static final String MANAGE_TOPIC =
+            READ_TOPIC + "manage-topic partitions segments inboxes " + POLL + " " + SEND;
 
     @ParameterizedTest
     @CsvSource(

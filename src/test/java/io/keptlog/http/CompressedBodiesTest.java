@@ -46,6 +46,14 @@ class CompressedBodiesTest extends EventsFixture {
     }
 
     @ParameterizedTest
+    @ValueSource(strings = {"identity", "UTF-8", "utf8", "none"})
+    void aCodingThatChangesNothingIsIgnored(String coding) throws IOException {
+        sendAs(coding, "text/plain", "ä".getBytes(UTF_8)).expect(201);
+        sendAs(coding + ", gzip", "text/plain", compressed("gzip", "ö")).expect(201);
+        assertThat(payloads()).containsExactly("ä", "ö");
+    }
+
+    @ParameterizedTest
     @ValueSource(strings = {"gzip", "zstd"})
     void compressedLinesWithoutTheirHeaderAreRefused(String coding) throws IOException {
         byte[] file = compressed(coding, "a\nb");

@@ -92,6 +92,10 @@ class ErrorsOverHttpTest {
         catalog();
         produce();
         groupsAndOffsets();
+        way(ErrorCode.INBOX_NAME_ALREADY_EXISTS, "name", () -> {
+            root.post(topic + "/inboxes", NAME, "twice").expect(200);
+            return root.post(topic + "/inboxes", NAME, "twice");
+        });
         way(ErrorCode.METHOD_NOT_ALLOWED, null, () -> root.send("PATCH", "/streams", ""));
         way(ErrorCode.NOT_ACCEPTABLE, null, () -> root.get("/streams", "Accept", "image/png"));
         way(

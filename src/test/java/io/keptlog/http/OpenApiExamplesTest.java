@@ -54,12 +54,14 @@ class OpenApiExamplesTest {
             "createConsumerGroup",
             "sendMessages",
             "storeConsumerOffset",
+            "createInbox",
             "createUser",
             "createPersonalAccessToken");
 
     private static final List<String> LAST = List.of(
             "deleteConsumerOffset",
             "deleteConsumerGroup",
+            "deleteInbox",
             "deleteSegments",
             "deletePartitions",
             "purgeTopic",

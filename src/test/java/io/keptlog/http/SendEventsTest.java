@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
+import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -315,6 +316,45 @@ class SendEventsTest extends EventsFixture {
                 header == null ? new String[0] : new String[] {header, "0"});
         assertThat(refusal.refused(400).text("/reason")).containsIgnoringCase(cause);
         assertThat(payloads()).isEmpty();
+    }
+
+    @Test
+    void anArrayMayBeLongerThanABodyButItsElementsMayNot() {
+        String element = "{\"message\":\"" + "x],\\\"".repeat(200) + "\"}";
+        String array = "[" + String.join(",", Collections.nCopies(10_000, element)) + "]";
+        assertThat(array.length()).isGreaterThan(10_000_000);
+        send("?split=array", Client.JSON, array).expect(201).has("/confirmations/0/end_offset", 10_000);
+        assertThat(root.get(topic + "/events/0/9999").text()).isEqualTo(element);
+        send("?split=array", Client.JSON, "[1,\"" + "x".repeat(2_000_000) + "\"]")
+                .refused(413)
+                .has("/field", "events[1]");
+        root.delete(topic).expect(204);
+    }
+
+    @Test
+    void aMistakeAtTheEndOfAnArrayThatFitsIntoABodyStoresNothing() {
+        assertThat(send("?split=array", "", "[" + "1,".repeat(5_000) + "x]")
+                        .refused(400)
+                        .text("/reason"))
+                .contains("events[5000]", "byte 10001");
+        assertThat(payloads()).isEmpty();
+    }
+
+    @Test
+    void aPointerGivesEachEventItsOwnId() {
+        String query = "?id_from=/id";
+        send(query, Client.JSON, "{\"id\":\"a\"}").expect(201);
+        send(query, Client.JSON, "{\"id\":\"a\"}").expect(200);
+        send(query, Client.JSON, "{\"id\":\"a\",\"other\":1}").refused(422);
+        send(query, Client.NDJSON, "{\"id\":2}\n{\"id\":\"a\"}\n{\"id\":2}")
+                .expect(201)
+                .has("/confirmations/0/end_offset", 2);
+        send(query + "&split=array", "", "[{\"id\":3}, {\"id\":2}, {}]")
+                .refused(400)
+                .has("/field", "id_from")
+                .has("/confirmations/0/end_offset", 3);
+        send(query, "", "id=4").refused(400).has("/field", "id_from");
+        assertThat(payloads()).containsExactly("{\"id\":\"a\"}", "{\"id\":2}", "{\"id\":3}");
     }
 
     @Test

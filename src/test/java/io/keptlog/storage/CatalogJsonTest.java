@@ -10,7 +10,9 @@ import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.CatalogState.Tombstone;
+import io.keptlog.domain.catalog.InboxEntry;
 import io.keptlog.domain.catalog.Permissions;
+import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
@@ -71,6 +73,18 @@ class CatalogJsonTest {
                 new CatalogChange.GroupCreated(0, 0, new GroupEntry(0, 7, "g")),
                 new CatalogChange.GroupUpdated(
                         0, 0, new GroupEntry(0, 7, "g", GroupOptions.DEFAULT.pausedBecause("why"), true)),
+                new CatalogChange.InboxCreated(
+                        0,
+                        0,
+                        new InboxEntry(
+                                "hook",
+                                "ab12",
+                                7,
+                                1,
+                                new InboxEntry.Settings(null, "/id", List.of("x-event"), "array"),
+                                InboxEntry.Activity.NONE)),
+                new CatalogChange.InboxesCalled(List.of(new CatalogChange.InboxesCalled.Called(
+                        0, 0, "hook", new InboxEntry.Activity(9, new InboxEntry.Refusal(8, "bad_request", "Why."))))),
                 new CatalogChange.TopicsPurged(0, Map.of(0, partitions)),
                 new CatalogChange.UserCreated(new UserEntry(0, 2, "root", "h", true, 0, null, null, new TreeMap<>())),
                 new CatalogChange.UserCreated(USER),
@@ -83,6 +97,7 @@ class CatalogJsonTest {
                 new CatalogChange.TokenDeleted(1, "t2"),
                 new CatalogChange.SessionRevoked("jwt", 99),
                 new CatalogChange.RemovalsDone(List.of(new Tombstone(new PartitionRef(0, 0, 2), 5))),
+                new CatalogChange.InboxDeleted(0, 0, "hook"),
                 new CatalogChange.GroupDeleted(0, 0, 0),
                 new CatalogChange.UserDeleted(1),
                 new CatalogChange.TopicDeleted(0, 0),
@@ -103,6 +118,14 @@ class CatalogJsonTest {
     void aGroupWithoutOptionsAndClaimsIsStoredAsEarlierBrokersReadIt() {
         assertThat(new String(CatalogJson.Mapper.write(new GroupEntry(3, 7, "g")), UTF_8))
                 .isEqualTo("{\"createdAtMicros\":7,\"id\":3,\"name\":\"g\"}");
+    }
+
+    @Test
+    void aTopicWithoutInboxesIsStoredAsEarlierBrokersReadIt() {
+        var topic = new TopicEntry(0, 1, 2, "t", OPTIONS, List.of(), 0, new TreeMap<>(), new TreeMap<>());
+        assertThat(new String(CatalogJson.Mapper.write(topic), UTF_8))
+                .startsWith("{\"streamId\":0,\"id\":1,\"createdAtMicros\":2,\"name\":\"t\",\"options\":{")
+                .endsWith("\"partitions\":[],\"nextGroupId\":0,\"groups\":{}}");
     }
 
     @Test

@@ -36,7 +36,8 @@ final class RestoredCatalog {
                                 topic.options(),
                                 topic.partitions(),
                                 topic.nextGroupId() + idsSkipped,
-                                topic.groups()));
+                                topic.groups(),
+                                topic.inboxes()));
             }
             streams.put(
                     stream.id(),

@@ -49,6 +49,15 @@ public sealed interface CatalogChange {
 
     record GroupDeleted(int streamId, int topicId, int groupId) implements CatalogChange {}
 
+    record InboxCreated(int streamId, int topicId, InboxEntry inbox) implements CatalogChange {}
+
+    record InboxDeleted(int streamId, int topicId, String name) implements CatalogChange {}
+
+    /** Replaces the activity of these inboxes. */
+    record InboxesCalled(List<Called> inboxes) implements CatalogChange {
+        public record Called(int streamId, int topicId, String name, InboxEntry.Activity activity) {}
+    }
+
     record UserCreated(UserEntry user) implements CatalogChange {}
 
     /** Changes name and status; a change of status ends the user's sessions. */

@@ -117,6 +117,7 @@ public final class CatalogState {
                     c.options(),
                     c.partitions(),
                     0,
+                    new TreeMap<>(),
                     new TreeMap<>()));
             case CatalogChange.TopicUpdated c -> put(
                     topic(c.streamId(), c.topicId()).with(c.name(), c.options()));
@@ -135,6 +136,19 @@ public final class CatalogState {
                     topic(c.streamId(), c.topicId()).with(c.group()));
             case CatalogChange.GroupDeleted c -> put(
                     topic(c.streamId(), c.topicId()).withoutGroup(c.groupId()));
+            case CatalogChange.InboxCreated c -> put(
+                    topic(c.streamId(), c.topicId()).with(c.inbox()));
+            case CatalogChange.InboxDeleted c -> put(
+                    topic(c.streamId(), c.topicId()).withoutInbox(c.name()));
+            case CatalogChange.InboxesCalled c -> {
+                CatalogState state = this;
+                for (CatalogChange.InboxesCalled.Called called : c.inboxes()) {
+                    TopicEntry topic = state.topic(called.streamId(), called.topicId());
+                    InboxEntry inbox = require(topic.inboxes().get(called.name()), "inbox " + called.name());
+                    state = state.put(topic.with(inbox.with(called.activity())));
+                }
+                yield state;
+            }
             case CatalogChange.UserCreated c -> put(c.user());
             case CatalogChange.UserUpdated c -> put(user(c.userId()).with(c.username(), c.active()));
             case CatalogChange.PasswordChanged c -> put(

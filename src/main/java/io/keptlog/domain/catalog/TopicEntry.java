@@ -18,7 +18,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/** A topic with its consumer groups and its partitions, which are numbered from 0 without gaps. */
+/** A topic with its consumer groups, its inboxes by name, and its partitions, which are numbered from 0 without gaps. */
 public record TopicEntry(
         int streamId,
         int id,
@@ -27,10 +27,12 @@ public record TopicEntry(
         TopicOptions options,
         List<PartitionEntry> partitions,
         int nextGroupId,
-        SortedMap<Integer, GroupEntry> groups) {
+        SortedMap<Integer, GroupEntry> groups,
+        SortedMap<String, InboxEntry> inboxes) {
     public TopicEntry {
         partitions = List.copyOf(partitions);
         groups = Collections.unmodifiableSortedMap(new TreeMap<>(groups));
+        inboxes = Collections.unmodifiableSortedMap(new TreeMap<>(inboxes));
         for (int i = 0; i < partitions.size(); i++) {
             if (partitions.get(i).id() != i) {
                 throw new IllegalArgumentException(
@@ -49,24 +51,38 @@ public record TopicEntry(
     }
 
     TopicEntry with(String newName, TopicOptions newOptions) {
-        return new TopicEntry(streamId, id, createdAtMicros, newName, newOptions, partitions, nextGroupId, groups);
+        return new TopicEntry(
+                streamId, id, createdAtMicros, newName, newOptions, partitions, nextGroupId, groups, inboxes);
     }
 
     TopicEntry with(List<PartitionEntry> newPartitions) {
-        return new TopicEntry(streamId, id, createdAtMicros, name, options, newPartitions, nextGroupId, groups);
+        return new TopicEntry(
+                streamId, id, createdAtMicros, name, options, newPartitions, nextGroupId, groups, inboxes);
     }
 
     TopicEntry with(GroupEntry group) {
         var next = new TreeMap<>(groups);
         next.put(group.id(), group);
         int nextId = CatalogState.nextId(nextGroupId, next);
-        return new TopicEntry(streamId, id, createdAtMicros, name, options, partitions, nextId, next);
+        return new TopicEntry(streamId, id, createdAtMicros, name, options, partitions, nextId, next, inboxes);
     }
 
     TopicEntry withoutGroup(int groupId) {
         var next = new TreeMap<>(groups);
         next.remove(groupId);
-        return new TopicEntry(streamId, id, createdAtMicros, name, options, partitions, nextGroupId, next);
+        return new TopicEntry(streamId, id, createdAtMicros, name, options, partitions, nextGroupId, next, inboxes);
+    }
+
+    TopicEntry with(InboxEntry inbox) {
+        var next = new TreeMap<>(inboxes);
+        next.put(inbox.name(), inbox);
+        return new TopicEntry(streamId, id, createdAtMicros, name, options, partitions, nextGroupId, groups, next);
+    }
+
+    TopicEntry withoutInbox(String inboxName) {
+        var next = new TreeMap<>(inboxes);
+        next.remove(inboxName);
+        return new TopicEntry(streamId, id, createdAtMicros, name, options, partitions, nextGroupId, groups, next);
     }
 
     /** @param claimed whether a worker has ever asked it for a claim: its order is then fixed, and it holds back retention in every partition */

@@ -18,11 +18,15 @@ public record IdempotencyKey(long high, int low, long bodyHash, int windowSecond
     public static final long ONLY_LOOK = Long.MAX_VALUE;
 
     public static IdempotencyKey of(byte[] key, byte[] body, int length, int windowSeconds) {
+        return of(key, body, 0, length, windowSeconds);
+    }
+
+    public static IdempotencyKey of(byte[] key, byte[] body, int from, int length, int windowSeconds) {
         ByteBuffer hash = ByteBuffer.wrap(Hashing.sha256().hashBytes(key).asBytes());
         var first = new CRC32C();
-        first.update(body, 0, length);
+        first.update(body, from, length);
         var second = new CRC32();
-        second.update(body, 0, length);
+        second.update(body, from, length);
         return new IdempotencyKey(
                 hash.getLong(), hash.getInt(), first.getValue() << Integer.SIZE | second.getValue(), windowSeconds);
     }

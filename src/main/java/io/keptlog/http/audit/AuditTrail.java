@@ -8,6 +8,8 @@ import io.keptlog.http.catalog.TopicController.CreateTopic;
 import io.keptlog.http.catalog.TopicController.UpdateTopic;
 import io.keptlog.http.edge.RequestId;
 import io.keptlog.http.groups.GroupController.CreateGroup;
+import io.keptlog.http.inboxes.InboxController.CreateInbox;
+import io.keptlog.http.inboxes.ReadLinkController;
 import io.keptlog.http.read.OffsetController;
 import io.keptlog.http.users.LoginController;
 import io.keptlog.http.users.LoginController.LoginRequest;
@@ -31,8 +33,8 @@ import org.springframework.web.servlet.HandlerInterceptor;
 import org.springframework.web.servlet.mvc.method.annotation.RequestBodyAdviceAdapter;
 
 /**
- * Writes the audit log's entry for every request that tries to change something, successful or not, except produce requests and consumer
- * offsets. Of a request body, only the name of the resource is kept.
+ * Writes the audit log's entry for every request that tries to change something, successful or not, except produce requests, consumer
+ * offsets and read links. Of a request body, only the name of the resource is kept.
  */
 @RestControllerAdvice
 class AuditTrail extends RequestBodyAdviceAdapter implements HandlerInterceptor {
@@ -75,6 +77,7 @@ class AuditTrail extends RequestBodyAdviceAdapter implements HandlerInterceptor 
             case CreateTopic topic -> topic.name();
             case UpdateTopic topic -> topic.name();
             case CreateGroup group -> group.name();
+            case CreateInbox inbox -> inbox.name();
             case CreateUserRequest user -> user.username();
             case UpdateUserRequest user -> user.username();
             case CreateTokenRequest token -> token.name();
@@ -96,6 +99,7 @@ class AuditTrail extends RequestBodyAdviceAdapter implements HandlerInterceptor 
                 && !request.getMethod().equals("HEAD")
                 && handler instanceof HandlerMethod method
                 && method.getBeanType() != OffsetController.class
+                && method.getBeanType() != ReadLinkController.class
                 && !method.getMethod().getName().equals(BARRIER);
     }
 

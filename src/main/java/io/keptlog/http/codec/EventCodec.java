@@ -22,7 +22,7 @@ public final class EventCodec {
     private final BufferPool pool;
     private final RandomIds randomIds = new RandomIds();
 
-    /** @param bodyMaxBytes maximum for a body; if its lines are split while they arrive, for one line */
+    /** @param bodyMaxBytes maximum for a body; if it is split while it arrives, for one line or element */
     public EventCodec(int bodyMaxBytes, BufferPool pool) {
         this.bodyMaxBytes = bodyMaxBytes;
         this.pool = pool;
@@ -49,7 +49,7 @@ public final class EventCodec {
         var splitter = new EventSplitter(form, sink, randomIds);
         try {
             if (form.isStreamed()) {
-                lines(new WholeLength(body, contentLength), form, splitter, memory);
+                pieces(new WholeLength(body, contentLength), form, splitter, memory);
             } else {
                 try (RequestBody whole = RequestBody.read(body, contentLength, bodyMaxBytes, pool)) {
                     sink.body(whole.bytes(), whole.length());
@@ -67,24 +67,33 @@ public final class EventCodec {
         String type = form.shared().contentType();
         if (form.split() == Split.NONE) {
             splitter.single(whole.bytes(), whole.length());
-        } else if (form.split() == Split.LINES) {
-            lines(new ByteArrayInputStream(whole.bytes(), 0, whole.length()), form, splitter, memory);
+        } else if (form.split() == Split.LINES || form.split() == Split.ARRAY) {
+            pieces(new ByteArrayInputStream(whole.bytes(), 0, whole.length()), form, splitter, memory);
         } else if (Utf8Text.charset(whole.bytes(), whole.length(), type).equals(UTF_8)) {
-            splitter.json(whole.bytes(), whole.length());
+            splitter.envelope(whole.bytes(), whole.length());
         } else {
             memory.accept(BufferPool.lengthFor(Math.min(3L * whole.length(), bodyMaxBytes)));
             InputStream text = Utf8Text.of(new ByteArrayInputStream(whole.bytes(), 0, whole.length()), type);
             try (RequestBody converted = RequestBody.read(text, -1, bodyMaxBytes, pool)) {
-                splitter.json(converted.bytes(), converted.length());
+                splitter.envelope(converted.bytes(), converted.length());
             }
         }
     }
 
-    private void lines(InputStream body, EventForm form, EventSplitter splitter, LongConsumer memory)
+    private void pieces(InputStream body, EventForm form, EventSplitter splitter, LongConsumer memory)
             throws IOException {
-        try (var lines = new TextLines(Utf8Text.of(body, form.shared().contentType()), bodyMaxBytes, pool, memory)) {
+        InputStream text = Utf8Text.of(body, form.shared().contentType());
+        if (form.split() == Split.ARRAY) {
+            try (var elements = new ArrayElements(text, bodyMaxBytes, pool, memory)) {
+                while (elements.next()) {
+                    splitter.element(elements.piece, elements.length, elements.consumed() - elements.length);
+                }
+            }
+            return;
+        }
+        try (var lines = new TextLines(text, bodyMaxBytes, pool, memory)) {
             while (lines.next()) {
-                splitter.line(lines.bytes(), lines.length(), lines.index());
+                splitter.line(lines.piece, lines.length, lines.index());
             }
         }
     }

@@ -9,11 +9,17 @@ import org.jspecify.annotations.Nullable;
  *
  * @param shared what each event gets: the request's key, content type and headers
  * @param keyFrom where each event has its key
+ * @param idFrom where each event has the id by which a repeat is recognised
  * @param messageId the id of a single event, as the client wrote it
- * @param atomic whether the request has an idempotency key, so that lines too are read as a whole before any is stored
+ * @param atomic whether the request has an idempotency key, so that lines and arrays too are read as a whole before any is stored
  */
 public record EventForm(
-        Split split, EventAttributes shared, @Nullable KeyPointer keyFrom, @Nullable String messageId, boolean atomic) {
+        Split split,
+        EventAttributes shared,
+        @Nullable KeyPointer keyFrom,
+        @Nullable KeyPointer idFrom,
+        @Nullable String messageId,
+        boolean atomic) {
     public enum Split {
         NONE,
         LINES,
@@ -34,6 +40,11 @@ public record EventForm(
 
     /** Whether the body may be endless. */
     public boolean isStreamed() {
-        return split == Split.LINES && !atomic;
+        return (split == Split.LINES || split == Split.ARRAY) && !atomic;
+    }
+
+    /** Whether each event must be read as JSON. */
+    boolean hasPointer() {
+        return keyFrom != null || idFrom != null;
     }
 }

@@ -5,7 +5,6 @@ import com.google.common.primitives.Bytes;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.EventAttributes;
-import io.keptlog.http.codec.EventForm.Split;
 import io.keptlog.http.codec.MessageIds.RandomIds;
 import io.keptlog.service.send.EventSink;
 import java.util.Objects;
@@ -23,8 +22,11 @@ final class EventSplitter {
     private final Place place = new Place();
     private final String type;
     private @Nullable LineTypes lineTypes;
-    /** What the pointer found in the last value that was read. */
+    private @Nullable EventAttributes ofElements;
+    /** What the pointers found in the last value that was read. */
     private byte @Nullable [] key;
+
+    private byte @Nullable [] ownId;
 
     private long events;
     private long withoutKey;
@@ -48,7 +50,7 @@ final class EventSplitter {
     }
 
     void single(byte[] body, int length) {
-        if (form.keyFrom() != null) {
+        if (form.hasPointer()) {
             var unused = isJson(body, length);
         }
         add(keyed(form.shared()), body, 0, length);
@@ -66,7 +68,7 @@ final class EventSplitter {
         boolean mayBeJson = shouldBeJson || (ContentTypes.saysNothing(type) && (line[0] == '{' || line[0] == '['));
         EventAttributes attributes;
         try {
-            boolean json = (mayBeJson || form.keyFrom() != null) && isJson(line, length);
+            boolean json = (mayBeJson || form.hasPointer()) && isJson(line, length);
             attributes = keyed(json && mayBeJson ? lineTypes.json : lineTypes.other);
             if (shouldBeJson && !json && notJson++ == 0) {
                 firstNotJson = index;
@@ -107,10 +109,11 @@ final class EventSplitter {
             json.requireEnd();
             return true;
         } catch (KeptlogException e) {
-            if (e.code() != ErrorCode.INVALID_FORMAT || (json.isTooDeep() && form.keyFrom() != null)) {
+            if (e.code() != ErrorCode.INVALID_FORMAT || (json.isTooDeep() && form.hasPointer())) {
                 throw e;
             }
             key = null;
+            ownId = null;
             return false;
         }
     }
@@ -124,57 +127,62 @@ final class EventSplitter {
     }
 
     private void value(JsonScanner json) {
-        KeyPointer pointer = form.keyFrom();
-        if (pointer == null) {
+        int start = json.position();
+        KeyPointer keyFrom = form.keyFrom();
+        KeyPointer idFrom = form.idFrom();
+        if (keyFrom != null) {
+            key = keyFrom.find(json);
+        }
+        if (idFrom != null) {
+            json.seek(start);
+            ownId = idFrom.find(json);
+        }
+        if (!form.hasPointer()) {
             json.skipValue();
-        } else {
-            key = pointer.find(json);
         }
     }
 
-    /** An array, or an object with {@code events}. */
-    void json(byte[] body, int length) {
-        if (form.split() == Split.ARRAY) {
-            array(scanner(body, length, 1));
-        } else {
-            new EventsParser(
-                            scanner(body, length, EventsParser.LEVELS_AROUND_DATA),
-                            place,
-                            id,
-                            form.shared(),
-                            this::addParsed)
-                    .parse();
-        }
+    /** An object with {@code events}. */
+    void envelope(byte[] body, int length) {
+        new EventsParser(
+                        scanner(body, length, EventsParser.LEVELS_AROUND_DATA),
+                        place,
+                        id,
+                        form.shared(),
+                        this::addParsed)
+                .parse();
     }
 
-    private void array(JsonScanner json) {
-        if (json.peek() != '[') {
-            throw new KeptlogException(
-                    ErrorCode.INVALID_FORMAT,
-                    "The body must be a JSON array. To store it as one event, send split=none.");
+    /** @param piece an element of an array, and the comma or bracket after it */
+    void element(byte[] piece, int length, long positionInBody) {
+        if (ofElements == null) {
+            ofElements = form.shared()
+                    .withContentType(
+                            type.equals(ContentTypes.CLOUDEVENTS_BATCH)
+                                    ? "application/cloudevents+json"
+                                    : ContentTypes.JSON);
         }
-        EventAttributes shared = form.shared()
-                .withContentType(
-                        type.equals(ContentTypes.CLOUDEVENTS_BATCH)
-                                ? "application/cloudevents+json"
-                                : ContentTypes.JSON);
-        for (boolean more = json.beginArray(); more; more = json.nextElement()) {
-            json.peek();
-            int start = json.position();
-            EventAttributes attributes;
-            try {
-                value(json);
-                attributes = keyed(shared);
-            } catch (KeptlogException e) {
-                throw at("events[" + events + "]", json.isTooDeep() ? tooDeep() : e);
+        JsonScanner json = scanner(piece, length, 0);
+        json.seek(0);
+        json.startsAt(positionInBody);
+        EventAttributes attributes;
+        int end;
+        try {
+            value(json);
+            end = json.position();
+            byte delimiter = json.peek();
+            if (delimiter != ',' && delimiter != ']') {
+                throw json.notJson("expected ',' or ']'");
             }
-            add(attributes, json.body(), start, json.position() - start);
+            attributes = keyed(ofElements);
+        } catch (KeptlogException e) {
+            throw at("events[" + events + "]", json.isTooDeep() ? tooDeep() : e);
         }
-        json.requireEnd();
+        add(attributes, piece, 0, end);
     }
 
     private void addParsed(EventAttributes attributes, byte[] payload, int from, int length) {
-        if (form.keyFrom() != null) {
+        if (form.hasPointer()) {
             byte[] alone = new byte[length + JsonScanner.SLACK_BYTES];
             System.arraycopy(payload, from, alone, 0, length);
             var unused = isJson(alone, length);
@@ -183,6 +191,12 @@ final class EventSplitter {
     }
 
     private EventAttributes keyed(EventAttributes attributes) {
+        if (form.idFrom() != null && (ownId == null || ownId.length == 0)) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "The event has no id where 'id_from' points, or is not JSON, so a retry could not be recognised.",
+                    "id_from");
+        }
         if (form.keyFrom() == null) {
             return attributes;
         }
@@ -199,6 +213,9 @@ final class EventSplitter {
     private void add(EventAttributes attributes, byte[] payload, int from, int length) {
         if (id.isZero()) {
             randomIds.next(id);
+        }
+        if (ownId != null) {
+            sink.nextOnce(ownId);
         }
         sink.add(attributes, payload, from, length, id.high(), id.low());
         id.set(0, 0);

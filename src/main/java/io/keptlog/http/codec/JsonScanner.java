@@ -34,6 +34,7 @@ final class JsonScanner {
     private final JsonText unescaped = new JsonText();
     private int position;
     private int depth;
+    private long bytesBefore;
     private byte[] text;
     private int textBase;
     private int textEnd;
@@ -57,6 +58,11 @@ final class JsonScanner {
         this.place = place;
         this.rules = rules;
         this.text = bytes;
+    }
+
+    /** For a part of a body, so that errors name positions in the whole of it. */
+    void startsAt(long positionInBody) {
+        bytesBefore = positionInBody;
     }
 
     // --- structure ---
@@ -341,7 +347,7 @@ final class JsonScanner {
 
     /** For JSON that is valid but beyond what this reader takes. */
     KeptlogException notAccepted(int at, String what) {
-        return place.refuse(ErrorCode.INVALID_FORMAT, "The JSON at byte " + at + " " + what + ".");
+        return place.refuse(ErrorCode.INVALID_FORMAT, "The JSON at byte " + (bytesBefore + at) + " " + what + ".");
     }
 
     KeptlogException notJson(String reason) {
@@ -352,8 +358,8 @@ final class JsonScanner {
         return place.refuse(
                 ErrorCode.INVALID_FORMAT,
                 at >= end
-                        ? "The JSON body ends unexpectedly, after " + end + " bytes."
-                        : "Not valid JSON at byte " + at + ": " + reason + ".");
+                        ? "The JSON body ends unexpectedly, after " + (bytesBefore + end) + " bytes."
+                        : "Not valid JSON at byte " + (bytesBefore + at) + ": " + reason + ".");
     }
 
     /**

@@ -12,11 +12,11 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JsonPointer;
 
-/** Finds an event's key by a JSON pointer (RFC 6901). If a member appears twice, the last one counts. Immutable. */
+/** Finds an event's key or id by a JSON pointer (RFC 6901). If a member appears twice, the last one counts. Immutable. */
 public final class KeyPointer {
-    private static final String PARAMETER = "key_from";
     private static final Pattern WRONG_ESCAPE = Pattern.compile("~(?![01])");
 
+    private final String parameter;
     private final List<Step> steps = new ArrayList<>();
 
     /** @param index −1 if the name is not an index */
@@ -26,18 +26,23 @@ public final class KeyPointer {
     private record Found(byte @Nullable [] key, @Nullable String problem) {
         static final Found NOTHING = new Found(null, null);
         static final Found CONTAINER =
-                new Found(null, "'key_from' must lead to a string or a number, not to an object or an array.");
-        static final Found NOT_UNICODE = new Found(
-                null, "'key_from' leads to a surrogate without its other half, which is no Unicode character.");
+                new Found(null, "must lead to a string or a number, not to an object or an array.");
+        static final Found NOT_UNICODE =
+                new Found(null, "leads to a surrogate without its other half, which is no Unicode character.");
     }
 
-    /** @throws KeptlogException BAD_REQUEST */
-    public KeyPointer(String text) {
+    /**
+     * @param parameter names the pointer in errors
+     * @throws KeptlogException BAD_REQUEST
+     */
+    public KeyPointer(String text, String parameter) {
+        this.parameter = parameter;
         if (!text.startsWith("/") || WRONG_ESCAPE.matcher(text).find()) {
             throw new KeptlogException(
                     ErrorCode.BAD_REQUEST,
-                    "'key_from' must be a JSON pointer such as /customer/id. In a name, write ~0 for ~ and ~1 for /.",
-                    PARAMETER);
+                    "'" + parameter
+                            + "' must be a JSON pointer such as /customer/id. In a name, write ~0 for ~ and ~1 for /.",
+                    parameter);
         }
         for (JsonPointer rest = JsonPointer.compile(text); !rest.matches(); rest = rest.tail()) {
             steps.add(new Step(rest.getMatchingProperty().getBytes(UTF_8), rest.getMatchingIndex()));
@@ -53,7 +58,7 @@ public final class KeyPointer {
     byte @Nullable [] find(JsonScanner json) {
         Found found = find(json, 0);
         if (found.problem != null) {
-            throw new KeptlogException(ErrorCode.BAD_REQUEST, found.problem, PARAMETER);
+            throw new KeptlogException(ErrorCode.BAD_REQUEST, "'" + parameter + "' " + found.problem, parameter);
         }
         return found.key;
     }

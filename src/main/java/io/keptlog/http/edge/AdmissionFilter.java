@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpHeaders;
 
 /**
- * Admits requests while the server has room for them. Until it has ended, each request of a user counts in the {@link RequestBudget}, and its
+ * Admits requests while the server has room for them. Until it has ended, each request of a user or an inbox counts in the {@link RequestBudget}, and its
  * body has a share of it. Requests without credentials reach only public paths; their bodies must be small and fast,
  * and need no share. Refused requests get 413, 415 (a content coding that is not offered), 429 or 503 before anything is read or stored.
  */
@@ -66,13 +66,13 @@ final class AdmissionFilter extends HttpFilter {
             return;
         }
         try {
-            if (budget.enter(caller.userId())) {
+            if (budget.enter(caller.share())) {
                 serve(caller, kind, request, response, chain);
             } else {
                 ErrorWriter.refuse(request, response, budget.tooManyRequests());
             }
         } finally {
-            budget.leave(caller.userId());
+            budget.leave(caller.share());
         }
     }
 
@@ -113,7 +113,7 @@ final class AdmissionFilter extends HttpFilter {
         ContentCoding coding = hasBody(request) ? coding(request, response, messages) : null;
         if (caller != null && kind == Body.EVENTS) {
             // The handler admits the body, because the query decides how it is read.
-            var body = new MessageBody(request, coding, settings, budget, caller.userId());
+            var body = new MessageBody(request, coding, settings, budget, caller.share());
             return new Admitted(body, body);
         }
         if (!hasBody(request)) {
@@ -121,7 +121,7 @@ final class AdmissionFilter extends HttpFilter {
         }
         long declared = request.getContentLengthLong();
         if (caller != null && produce && (coding != null || (declared >= 0 && !isLines(request)))) {
-            var body = new MessageBody(request, coding, settings, budget, caller.userId());
+            var body = new MessageBody(request, coding, settings, budget, caller.share());
             if (isLines(request)) {
                 body.admitWatchedLines();
             } else {
@@ -133,7 +133,7 @@ final class AdmissionFilter extends HttpFilter {
             // An ndjson body may be endless and slow, because somebody may pipe a log into it. It needs little memory
             // unless a line is long.
             long held = Math.min(settings.inFlightBytes(), RequestBudget.heldByLines(declared));
-            RequestBudget.Share share = budget.take(caller.userId(), held, true);
+            RequestBudget.Share share = budget.take(caller.share(), held, true);
             long heldByLongest = RequestBudget.heldBy(settings.requestBodyBytes());
             return new Admitted(new BoundedRequest(request, new LineLength(() -> share.growTo(heldByLongest))), share);
         }
@@ -145,7 +145,7 @@ final class AdmissionFilter extends HttpFilter {
         long held = RequestBudget.heldBy(declared < 0 ? bounds.maxBytes() : declared);
         return new Admitted(
                 new BoundedRequest(request, new SizeAndSpeed(bounds, System::nanoTime)),
-                caller == null ? null : budget.take(caller.userId(), held, produce));
+                caller == null ? null : budget.take(caller.share(), held, produce));
     }
 
     private Bounds boundsOf(@Nullable Caller caller, boolean produce) {
@@ -171,8 +171,9 @@ final class AdmissionFilter extends HttpFilter {
         if (request.getHeader(HttpHeaders.CONTENT_ENCODING) == null) {
             return null;
         }
-        String encoding = String.join(",", Collections.list(request.getHeaders(HttpHeaders.CONTENT_ENCODING)));
-        if (encoding.isBlank() || encoding.strip().equalsIgnoreCase("identity")) {
+        String encoding = ContentCoding.withoutIdentity(
+                String.join(",", Collections.list(request.getHeaders(HttpHeaders.CONTENT_ENCODING))));
+        if (encoding.isEmpty()) {
             return null;
         }
         return ContentCoding.parse(encoding).filter(coding -> messages).orElseThrow(() -> {

@@ -2,12 +2,15 @@
 package io.keptlog.http.edge;
 
 import com.github.luben.zstd.ZstdInputStreamNoFinalizer;
+import com.google.common.base.Splitter;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PushbackInputStream;
 import java.nio.ByteBuffer;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.zip.Deflater;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.Inflater;
@@ -29,6 +32,20 @@ enum ContentCoding {
     private static final int ZSTD_WINDOW_BITS = 23;
 
     private static final int BUFFER_BYTES = 8 << 10;
+
+    /** What senders write for a body that is not compressed. Some take the header for that of a charset or of a mail. */
+    private static final Set<String> IDENTITY =
+            Set.of("identity", "none", "utf-8", "utf8", "us-ascii", "ascii", "binary", "7bit", "8bit");
+
+    /** The codings of a header that change the body; empty if there are none. */
+    static String withoutIdentity(String header) {
+        return Splitter.on(',')
+                .trimResults()
+                .omitEmptyStrings()
+                .splitToStream(header)
+                .filter(name -> !IDENTITY.contains(name.toLowerCase(Locale.ROOT)))
+                .collect(Collectors.joining(","));
+    }
 
     static Optional<ContentCoding> parse(String header) {
         return switch (header.strip().toLowerCase(Locale.ROOT)) {

@@ -5,11 +5,13 @@ import io.keptlog.access.AccessControl;
 import io.keptlog.access.Authenticator;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Secrets;
 import jakarta.servlet.FilterChain;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.ByteArrayInputStream;
+import java.io.CharArrayWriter;
 import java.io.IOException;
 import java.io.InputStream;
 import java.lang.reflect.Type;
@@ -17,6 +19,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.List;
 import java.util.stream.Stream;
 import org.apache.catalina.Valve;
 import org.apache.catalina.core.StandardHost;
@@ -93,6 +96,8 @@ public class EdgeConfiguration implements WebMvcConfigurer {
                 String keep = EncodedSolidusHandling.PASS_THROUGH.getValue();
                 connector.setEncodedSolidusHandling(keep);
                 connector.setEncodedReverseSolidusHandling(keep);
+                // Browsers and many webhooks do not escape these, and nobody can make them.
+                connector.setProperty("relaxedQueryChars", "[]{}|^`");
                 // A form is an event like any other body, not a source of parameters.
                 connector.setParseBodyMethods("");
                 if (connector.getProtocolHandler() instanceof HttpProtocol fair) {
@@ -125,7 +130,14 @@ public class EdgeConfiguration implements WebMvcConfigurer {
      * @param where a directory, which gets one file a day, or {@link HttpSettings#TO_STANDARD_OUTPUT}
      */
     private static Valve accessLog(String where) {
-        var valve = new JsonAccessLogValve();
+        var valve = new JsonAccessLogValve() {
+            @Override
+            public void log(CharArrayWriter line) {
+                String hidden = Secrets.hidden(line.toString());
+                line.reset();
+                super.log(line.append(hidden));
+            }
+        };
         valve.setPattern("%h %t %m %U %H %s %B %D %{" + RequestId.HEADER + "}o");
         // Logs the client's address as reported by a trusted proxy.
         valve.setRequestAttributesEnabled(true);
@@ -204,6 +216,16 @@ public class EdgeConfiguration implements WebMvcConfigurer {
                 .map(beans::getBean)
                 .toList());
         return new MessageFilter(origins, authenticator, admission, errors, routes, interceptor, times);
+    }
+
+    /** Before the filter that observes requests, which would put their paths into traces. */
+    @Bean
+    @FilterRegistration(
+            order = Ordered.HIGHEST_PRECEDENCE,
+            urlPatterns = {SecretRoute.INBOXES + "*", SecretRoute.READ_LINKS + "*"})
+    SecretUrlFilter secretUrlFilter(
+            List<SecretRoute> routes, AdmissionFilter admission, ErrorAdvice errors, FastRoutes.Times times) {
+        return new SecretUrlFilter(routes, admission, errors, times);
     }
 
     /** Filters are made early, and the other controllers need not be. */

@@ -20,7 +20,18 @@ import tools.jackson.databind.json.JsonMapper;
 public final class ErrorWriter {
     private static final Pattern EVENTS = Pattern.compile("/streams/[^/]+/topics/[^/]+/events(/.*)?");
 
+    private static final String OBSERVER = Observer.class.getName();
+
     private ErrorWriter() {}
+
+    public interface Observer {
+        void refused(KeptlogException error);
+    }
+
+    /** Tells the observer if this request is answered with an error, before the client gets it. */
+    public static void observe(HttpServletRequest request, Observer observer) {
+        request.setAttribute(OBSERVER, observer);
+    }
 
     /** Answers a request that no controller has seen. */
     static void refuse(HttpServletRequest request, HttpServletResponse response, KeptlogException error)
@@ -53,6 +64,9 @@ public final class ErrorWriter {
             throws IOException {
         if (response.isCommitted()) {
             return;
+        }
+        if (request.getAttribute(OBSERVER) instanceof Observer observer) {
+            observer.refused(error);
         }
         response.resetBuffer();
         RequestId.ensure(response);

@@ -203,7 +203,7 @@ class SecurityConfiguration {
 
         private static final Set<String> READING = Set.of("GET", "HEAD", "OPTIONS");
         private static final Pattern BESIDE_CATALOG = Pattern.compile(
-                "/snapshot|/streams/[^/]+/topics/[^/]+/(consumer-offsets(/[^/]+)?|partitions/[^/]+/flush)");
+                "/snapshot|/streams/[^/]+/topics/[^/]+/(consumer-offsets(/[^/]+)?|partitions/[^/]+/flush|read-links)");
 
         private final Authenticator authenticator;
 

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.read;
 
-import io.keptlog.access.Authenticator;
+import io.keptlog.access.AccessControl;
+import io.keptlog.access.Caller;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
+import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.codec.PollWriter;
 import io.keptlog.http.edge.ErrorWriter;
 import io.keptlog.http.edge.HttpSettings;
@@ -15,6 +17,7 @@ import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.http.HttpHeaders;
@@ -36,14 +39,13 @@ public class LiveStreamHandler {
     private static final long RECHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(LIVE_RECHECK_MILLIS);
 
     private final HttpSettings settings;
+    private final ResourceAccess resources;
+    private final AccessControl access;
 
-    private final Authenticator authenticator;
-
-    LiveStreamHandler(HttpSettings settings, Authenticator authenticator) {
-
+    LiveStreamHandler(HttpSettings settings, ResourceAccess resources, AccessControl access) {
         this.settings = settings;
-
-        this.authenticator = authenticator;
+        this.resources = resources;
+        this.access = access;
     }
 
     /**
@@ -63,10 +65,10 @@ public class LiveStreamHandler {
             head(response);
             response.flushBuffer();
             connection.whenGone(feed::wake);
-            String credentials = request.getHeader(HttpHeaders.AUTHORIZATION);
-            String address = request.getRemoteAddr();
-            Runnable recheck = () -> authenticator.recheck(credentials, address, check);
-            var unused = Thread.ofVirtual().name("live-stream").start(() -> run(feed, connection, recheck));
+            Runnable recheck = resources.asCallerOf(request, check);
+            Caller.Url link = access.caller().url();
+            LongSupplier nanosLeft = link == null ? () -> Long.MAX_VALUE : link.nanosLeft();
+            var unused = Thread.ofVirtual().name("live-stream").start(() -> run(feed, connection, recheck, nanosLeft));
             begun = true;
         } catch (ServletException e) {
             throw new IllegalStateException("the connection could not be upgraded", e);
@@ -92,15 +94,16 @@ public class LiveStreamHandler {
      * resumes after the last event that it has.
      *
      * @param recheck throws when the reader may no longer read
+     * @param nanosLeft until a read link expires
      */
-    private void run(LiveFeed feed, LiveConnection connection, Runnable recheck) {
+    private void run(LiveFeed feed, LiveConnection connection, Runnable recheck, LongSupplier nanosLeft) {
         try (feed) {
             if (!connection.awaitTaken(TAKEN_WITHIN_MILLIS)) {
                 return;
             }
             KeptlogException end;
             try {
-                sendUntilGone(feed, connection, recheck);
+                sendUntilGone(feed, connection, recheck, nanosLeft);
                 return;
             } catch (KeptlogException e) {
                 end = e;
@@ -120,7 +123,8 @@ public class LiveStreamHandler {
     }
 
     /** Sends what is there, then sleeps until there is more. */
-    private void sendUntilGone(LiveFeed feed, LiveConnection connection, Runnable recheck) throws IOException {
+    private void sendUntilGone(LiveFeed feed, LiveConnection connection, Runnable recheck, LongSupplier nanosLeft)
+            throws IOException {
         long heartbeatNanos = settings.liveHeartbeat().toNanos();
         long heartbeatAt = System.nanoTime() + heartbeatNanos;
         long recheckAt = System.nanoTime() + RECHECK_NANOS;
@@ -138,7 +142,7 @@ public class LiveStreamHandler {
                 heartbeatAt = System.nanoTime() + heartbeatNanos;
                 continue;
             }
-            feed.sleep(heartbeatAt - System.nanoTime());
+            feed.sleep(Math.min(heartbeatAt - System.nanoTime(), nanosLeft.getAsLong()));
             // The reader may have lost its rights while it waited.
             recheckAt = System.nanoTime();
         }

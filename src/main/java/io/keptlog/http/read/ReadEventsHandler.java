@@ -87,7 +87,7 @@ public class ReadEventsHandler {
     }
 
     /** @param at where the caller may poll; checked again after each wait, and while a live stream lasts */
-    void serve(Topic at, HttpServletRequest request, HttpServletResponse response)
+    public void serve(Topic at, HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
         Extras.refuseAll(request, KNOWN);
         MediaType form = Accept.of(request).choose(OFFERED);

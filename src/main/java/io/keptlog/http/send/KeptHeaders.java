@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import com.google.common.base.Splitter;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Secrets;
 import io.keptlog.domain.message.EventAttributes.Header;
 import jakarta.servlet.http.HttpServletRequest;
 import java.util.ArrayList;
@@ -28,16 +29,19 @@ final class KeptHeaders {
 
     private KeptHeaders() {}
 
-    /** @param wanted the value of {@code keep_headers} */
-    static List<Header> of(HttpServletRequest request, @Nullable String wanted) {
-        Set<String> named = wanted == null ? Set.of() : names(wanted);
+    /**
+     * @param named in lower case
+     * @param toInbox then the sender cannot add headers of its own, and one in which a proxy repeats the URL loses the secret
+     */
+    static List<Header> of(HttpServletRequest request, Set<String> named, boolean toInbox) {
         List<Header> kept = new ArrayList<>();
         Set<String> seen = new HashSet<>();
         for (Enumeration<String> names = request.getHeaderNames(); names.hasMoreElements(); ) {
             String sent = names.nextElement();
-            String name = storedName(sent, named);
+            String name = storedName(sent, named, toInbox);
             if (name != null && seen.add(sent.toLowerCase(Locale.ROOT))) {
                 String value = String.join(", ", Collections.list(request.getHeaders(sent)));
+                value = toInbox ? Secrets.hidden(value) : value;
                 // The container has decoded each byte as one char.
                 kept.add(new Header(name.getBytes(ISO_8859_1), value.getBytes(ISO_8859_1)));
             }
@@ -45,8 +49,8 @@ final class KeptHeaders {
         return kept;
     }
 
-    private static @Nullable String storedName(String sent, Set<String> named) {
-        if (sent.regionMatches(true, 0, OWN_PREFIX, 0, OWN_PREFIX.length())) {
+    private static @Nullable String storedName(String sent, Set<String> named, boolean toInbox) {
+        if (!toInbox && sent.regionMatches(true, 0, OWN_PREFIX, 0, OWN_PREFIX.length())) {
             return checked(sent.substring(OWN_PREFIX.length()), sent);
         }
         boolean kept = sent.regionMatches(true, 0, "ce-", 0, 3)
@@ -56,7 +60,8 @@ final class KeptHeaders {
         return kept ? sent.toLowerCase(Locale.ROOT) : null;
     }
 
-    private static Set<String> names(String list) {
+    /** @param list the value of {@code keep_headers} */
+    static Set<String> names(String list) {
         Set<String> names = new HashSet<>();
         for (String name : Splitter.on(',').trimResults().omitEmptyStrings().split(list)) {
             names.add(checked(name, PARAMETER));
@@ -80,7 +85,8 @@ final class KeptHeaders {
         if (!NAME.matcher(name).matches()) {
             throw new KeptlogException(
                     ErrorCode.BAD_REQUEST,
-                    "'" + field + "' must give the whole name of a header, without spaces or wildcards.",
+                    "'" + field + "' must give the whole name of a header, without spaces or wildcards"
+                            + (field.equals("id_from") ? ", or a JSON pointer such as /id." : "."),
                     field);
         }
         return lower;

@@ -8,13 +8,14 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.domain.message.EventAttributes.Header;
+import io.keptlog.domain.message.MessageBatch;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
 import io.keptlog.http.codec.EventCodec;
 import io.keptlog.http.codec.EventCodec.Doubts;
 import io.keptlog.http.codec.EventForm;
 import io.keptlog.http.codec.EventForm.Split;
-import io.keptlog.http.codec.KeyPointer;
 import io.keptlog.http.edge.HttpSettings;
 import io.keptlog.http.edge.MessageBody;
 import io.keptlog.http.extras.Extras;
@@ -30,17 +31,17 @@ import io.keptlog.service.send.WriteOptions;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Enumeration;
 import java.util.List;
-import java.util.Locale;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.springframework.stereotype.Component;
 
 /** Handles one request that sends events, from its URL and headers to its reply. An error lists what was stored before it. Keeps no state. */
 @Component
-class SendEventsHandler {
+public class SendEventsHandler {
     private static final String KEY = "Keptlog-Key";
     private static final String PARTITION = "Keptlog-Partition";
     private static final String MESSAGE_ID = "Keptlog-Message-Id";
@@ -66,6 +67,8 @@ class SendEventsHandler {
                     WriteHeaders.PRODUCER_ID,
                     WriteHeaders.PRODUCER_EPOCH,
                     WriteHeaders.PRODUCER_SEQUENCE));
+    private static final WriteOptions AS_THE_TOPIC_SAYS =
+            new WriteOptions(true, null, false, null, MessageBatch.ANY_OFFSET);
     private static final BatchSize OF_LINES = new BatchSize(Limits.NDJSON_BATCH_LINES, Limits.NDJSON_BATCH_BYTES);
     /** Each event adds its record's header and its attributes, so the stored form of a body can be this many times as long. */
     private static final int BATCH_PER_BODY = 2;
@@ -94,20 +97,72 @@ class SendEventsHandler {
     void serve(Topic at, Runnable check, HttpServletRequest request, HttpServletResponse response) throws IOException {
         Extras.refuseAll(request, KNOWN);
         WriteOptions options = confirmations.optionsOf(request);
-        byte[] idempotencyKey = idempotencyKey(request, options);
-        if (idempotencyKey == null && request.getHeader("X-" + IDEMPOTENCY_KEY) != null) {
+        EventRules rules = EventRules.parse(
+                parameter(request, "split"),
+                parameter(request, "key_from"),
+                parameter(request, "id_from"),
+                parameter(request, "keep_headers"));
+        byte[] idempotencyKey = idempotencyKey(request, rules, options);
+        if (idempotencyKey == null && rules.idPointer() == null && request.getHeader("X-" + IDEMPOTENCY_KEY) != null) {
             Warnings.add(
                     response,
                     "ignored",
                     "The header 'X-Idempotency-Key' has no effect, so a retry is stored again. Send Idempotency-Key, or add id_from=X-Idempotency-Key to the URL.");
         }
-        EventForm form = form(request, idempotencyKey != null);
+        EventForm form = form(request, rules, idempotencyKey != null);
         Partitioning partitioning = partitioning(request, form.shared().key());
         WriteHeaders.requireFixed(options, partitioning, "partition_id");
-        BatchSize size = form.isStreamed() ? OF_LINES : form.atomic() ? ofAtomicBody : ofWholeBody;
         DeliveryTime time =
                 DeliveryTime.of(parameter(request, DeliveryTime.AT), parameter(request, DeliveryTime.AFTER));
-        var send = new SendRequest(at.stream(), at.topic(), partitioning, options, size, idempotencyKey, time);
+        var send = new SendRequest(
+                at.stream(), at.topic(), partitioning, options, batchSize(form), idempotencyKey, time, null);
+        store(send, form, check, request, response);
+    }
+
+    /**
+     * For a request to an inbox, of which only the body, its type and the headers that the rules name count.
+     *
+     * @param added further headers for each event
+     */
+    public void serveInbox(
+            Topic at,
+            String inbox,
+            EventRules rules,
+            List<Header> added,
+            Runnable check,
+            HttpServletRequest request,
+            HttpServletResponse response)
+            throws IOException {
+        byte[] id = rules.idOf(request);
+        String contentType = contentType(request);
+        Split split = Objects.requireNonNullElseGet(rules.split(), () -> Split.of(contentType));
+        List<Header> headers = new ArrayList<>(KeptHeaders.of(request, rules.keptHeaders(), true));
+        headers.addAll(added);
+        var form = new EventForm(
+                // An envelope would let the sender choose keys and headers.
+                split == Split.EVENTS ? Split.NONE : split,
+                new EventAttributes(null, contentType, headers),
+                rules.keyFrom(),
+                rules.idPointer(),
+                null,
+                id != null);
+        var send = new SendRequest(
+                at.stream(), at.topic(), Partitioning.BALANCED, AS_THE_TOPIC_SAYS, batchSize(form), id, null, inbox);
+        store(send, form, check, request, response);
+    }
+
+    /** An array that would fit into one body is one batch, so that a mistake at its end stores none of it. */
+    private BatchSize batchSize(EventForm form) {
+        if (form.atomic()) {
+            return ofAtomicBody;
+        }
+        return form.split() == Split.LINES ? OF_LINES : ofWholeBody;
+    }
+
+    private void store(
+            SendRequest send, EventForm form, Runnable check, HttpServletRequest request, HttpServletResponse response)
+            throws IOException {
+        WriteOptions options = send.options();
         MessageBody body = MessageBody.of(request);
         try (EventBatches batches = events.begin(send, check, body::reserve)) {
             var doubts = new Doubts(0, 0, 0, false);
@@ -180,33 +235,24 @@ class SendEventsHandler {
         return request.getQueryString() == null ? null : request.getParameter(name);
     }
 
-    private static EventForm form(HttpServletRequest request, boolean atomic) {
-        String sentType = request.getContentType();
-        String contentType = sentType == null || sentType.isEmpty() ? null : sentType;
-        Split split = split(parameter(request, "split"), contentType);
+    private static EventForm form(HttpServletRequest request, EventRules rules, boolean atomic) {
+        String contentType = contentType(request);
+        Split split = Objects.requireNonNullElseGet(rules.split(), () -> Split.of(contentType));
         byte[] key = key(request);
-        String keyFrom = parameter(request, "key_from");
-        if (key != null && keyFrom != null) {
+        if (key != null && rules.keyFrom() != null) {
             throw refusal("key_from", "'key_from' cannot be combined with a key for all events.");
         }
         String messageId = request.getHeader(MESSAGE_ID);
         if (messageId != null && split != Split.NONE) {
             throw refusal(MESSAGE_ID, MESSAGE_ID + " is the id of a single event, so the body must not be split.");
         }
-        var shared = new EventAttributes(key, contentType, KeptHeaders.of(request, parameter(request, "keep_headers")));
-        return new EventForm(split, shared, keyFrom == null ? null : new KeyPointer(keyFrom), messageId, atomic);
+        var shared = new EventAttributes(key, contentType, KeptHeaders.of(request, rules.keptHeaders(), false));
+        return new EventForm(split, shared, rules.keyFrom(), rules.idPointer(), messageId, atomic);
     }
 
-    private static Split split(@Nullable String text, @Nullable String contentType) {
-        if (text == null) {
-            return Split.of(contentType);
-        }
-        return switch (text.toLowerCase(Locale.ROOT)) {
-            case "none" -> Split.NONE;
-            case "lines" -> Split.LINES;
-            case "array" -> Split.ARRAY;
-            default -> throw refusal("split", "'split' must be none, lines or array.");
-        };
+    private static @Nullable String contentType(HttpServletRequest request) {
+        String sent = request.getContentType();
+        return sent == null || sent.isEmpty() ? null : sent;
     }
 
     /** A parameter is UTF-8; a header has one char for each byte. */
@@ -237,37 +283,19 @@ class SendEventsHandler {
         return new Partitioning.PartitionId(partition);
     }
 
-    private static byte @Nullable [] idempotencyKey(HttpServletRequest request, WriteOptions options) {
-        String idFrom = parameter(request, "id_from");
-        String header = idFrom == null ? IDEMPOTENCY_KEY : KeptHeaders.checked(idFrom, "id_from");
-        if (request.getHeader(header) == null) {
-            if (idFrom != null) {
-                throw refusal(
-                        "id_from", "The header that 'id_from' names is missing, so a retry could not be recognised.");
-            }
-            return null;
-        }
-        Enumeration<String> values = request.getHeaders(header);
-        String value = values.nextElement();
-        while (values.hasMoreElements()) {
-            if (!values.nextElement().equals(value)) {
-                throw refusal(header, "The header " + header + " appears more than once, with different values.");
-            }
-        }
-        // The standard for this header puts the key in quotes, and most senders do not.
-        String key = value.length() >= 2 && value.startsWith("\"") && value.endsWith("\"")
-                ? value.substring(1, value.length() - 1)
-                : value;
-        if (key.isEmpty()) {
-            throw refusal(header, "The header " + header + " must not be empty.");
-        }
-        if (options.producer() != null) {
+    /** Null if the request has no id as a whole. */
+    private static byte @Nullable [] idempotencyKey(
+            HttpServletRequest request, EventRules rules, WriteOptions options) {
+        boolean byDefault =
+                rules.idHeader() == null && rules.idPointer() == null && request.getHeader(IDEMPOTENCY_KEY) != null;
+        byte[] key = byDefault ? EventRules.idIn(IDEMPOTENCY_KEY, request) : rules.idOf(request);
+        if (options.producer() != null && (key != null || rules.idPointer() != null)) {
             throw refusal(
-                    header,
+                    byDefault ? IDEMPOTENCY_KEY : Objects.requireNonNullElse(rules.idHeader(), "id_from"),
                     "An idempotency key cannot be combined with " + WriteHeaders.PRODUCER_ID
                             + ". Either makes a retry safe.");
         }
-        return key.getBytes(ISO_8859_1);
+        return key;
     }
 
     private static KeptlogException refusal(String field, String reason) {

@@ -166,7 +166,15 @@ public final class CatalogService {
             long now = Micros.now(clock);
             List<PartitionEntry> partitions = incarnations.entries(0, (int) partitionsCount, now);
             var topic = new TopicEntry(
-                    parent.id(), parent.nextTopicId(), now, name, options, partitions, 0, new TreeMap<>());
+                    parent.id(),
+                    parent.nextTopicId(),
+                    now,
+                    name,
+                    options,
+                    partitions,
+                    0,
+                    new TreeMap<>(),
+                    new TreeMap<>());
             return new Creation<>(
                     new CatalogChange.TopicCreated(parent.id(), topic.id(), now, name, options, partitions),
                     topic.specs());

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.send;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.common.primitives.Bytes;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
@@ -50,6 +53,10 @@ public final class EventBatches implements EventSink, AutoCloseable {
     private boolean replaysDeadLetters;
     private long originMicros;
     private @Nullable IdempotencyKey idempotencyKey;
+    /** What the sender calls the batch that has {@link #idempotencyKey}. */
+    private byte @Nullable [] id;
+
+    private byte @Nullable [] idOfNext;
     private long added;
     /** The request's time of delivery for the batch that is being collected; null before its first event. */
     private @Nullable Long deliverAtMillis;
@@ -79,8 +86,22 @@ public final class EventBatches implements EventSink, AutoCloseable {
         bodyBytes = length;
         byte[] key = request.idempotencyKey();
         if (key != null) {
-            idempotencyKey = IdempotencyKey.of(key, bytes, length, IdempotencyWindow.seconds(topic.options()));
+            identify(key, bytes, 0, length);
         }
+    }
+
+    @Override
+    public void nextOnce(byte[] eventId) {
+        idOfNext = eventId;
+    }
+
+    /** The bytes that an inbox puts before its ids are hashed into stored keys, so they must never change. */
+    private void identify(byte[] sent, byte[] body, int from, int length) {
+        String inbox = request.inbox();
+        byte[] key = inbox == null ? sent : Bytes.concat(("\0" + inbox + "\0").getBytes(UTF_8), sent);
+        id = sent;
+        idempotencyKey = IdempotencyKey.of(
+                key, body, from, inbox == null ? length : 0, IdempotencyWindow.seconds(topic.options()));
     }
 
     @Override
@@ -123,6 +144,11 @@ public final class EventBatches implements EventSink, AutoCloseable {
         builder.payload(payload, from, length);
         builder.end(idHigh, idLow, originMicros);
         added++;
+        if (idOfNext != null) {
+            identify(idOfNext, payload, from, length);
+            idOfNext = null;
+            flush(builder);
+        }
     }
 
     /** A body of lines may be endless, so a delay counts anew for each batch. */
@@ -175,7 +201,7 @@ public final class EventBatches implements EventSink, AutoCloseable {
     private void flush(BatchBuilder builder) {
         MessageBatch all = builder.build();
         if (idempotencyKey != null) {
-            byte[] routingKey = Objects.requireNonNullElse(attributes.key(), request.idempotencyKey());
+            byte[] routingKey = Objects.requireNonNullElse(attributes.key(), id);
             Partitioning wanted = eachKeyChooses() ? new Partitioning.MessagesKey(routingKey) : request.partitioning();
             appends.appendOnce(topic, wanted, all.once(idempotencyKey), Micros.now(clock));
         } else if (spansPartitions) {

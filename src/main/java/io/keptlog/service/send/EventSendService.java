@@ -40,6 +40,7 @@ public final class EventSendService {
      * @param size where one batch ends and the next begins
      * @param idempotencyKey if there is one, all events must fit into one batch for one partition
      * @param deliveryTime replaces the events' own
+     * @param inbox the name of the inbox that has received the events. Its ids are its own, and a repeat may have another body
      */
     public record SendRequest(
             Identifier stream,
@@ -48,7 +49,8 @@ public final class EventSendService {
             WriteOptions options,
             BatchSize size,
             byte @Nullable [] idempotencyKey,
-            @Nullable DeliveryTime deliveryTime) {
+            @Nullable DeliveryTime deliveryTime,
+            @Nullable String inbox) {
         public SendRequest(
                 Identifier stream,
                 Identifier topic,
@@ -56,7 +58,7 @@ public final class EventSendService {
                 WriteOptions options,
                 BatchSize size,
                 byte @Nullable [] idempotencyKey) {
-            this(stream, topic, partitioning, options, size, idempotencyKey, null);
+            this(stream, topic, partitioning, options, size, idempotencyKey, null, null);
         }
     }
 

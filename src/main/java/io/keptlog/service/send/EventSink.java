@@ -5,8 +5,11 @@ import io.keptlog.domain.message.EventAttributes;
 
 /** Takes the events of one request, in their order. The arrays may be reused when a call returns. */
 public interface EventSink {
-    /** The whole decoded body, before its first event. Not called for lines that are split while they arrive. */
+    /** The whole decoded body, before its first event. Not called for a body that is split while it arrives. */
     default void body(byte[] bytes, int length) {}
+
+    /** The next event is stored only if no other was stored with this id. */
+    default void nextOnce(byte[] id) {}
 
     void add(EventAttributes attributes, byte[] payload, int from, int length, long idHigh, long idLow);
 }

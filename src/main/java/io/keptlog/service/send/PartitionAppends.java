@@ -41,8 +41,14 @@ public final class PartitionAppends {
 
     /** All batches of the request in one partition. */
     private record Written(long baseOffset, boolean allDuplicates, Pending last) {
+        /** A repeat may lie before what the request has stored so far, and the request must wait for the highest offset. */
         Written and(Written next) {
-            return new Written(baseOffset, allDuplicates && next.allDuplicates, next.last.after(last));
+            boolean further =
+                    next.last.appended().endOffset() >= last.appended().endOffset();
+            return new Written(
+                    Math.min(baseOffset, next.baseOffset),
+                    allDuplicates && next.allDuplicates,
+                    further ? next.last.after(last) : last.after(next.last));
         }
     }
 

@@ -296,6 +296,7 @@ public final class FileCatalog implements Catalog {
             case CatalogChange.PartitionsRemoved c -> true;
             case CatalogChange.RemovalsDone c -> true;
             case CatalogChange.GroupDeleted c -> true;
+            case CatalogChange.InboxDeleted c -> true;
             case CatalogChange.UserDeleted c -> true;
             case CatalogChange.TokenDeleted c -> true;
             case CatalogChange.SessionRevoked c -> true;

@@ -22,7 +22,17 @@ class CatalogStateTest {
         for (int id = 0; id < TOPICS; id++) {
             var partitions = List.of(new PartitionEntry(0, 0, id + 1));
             topics.put(
-                    id, new TopicEntry(0, id, 0, "topic-" + id, TopicOptions.DEFAULT, partitions, 0, new TreeMap<>()));
+                    id,
+                    new TopicEntry(
+                            0,
+                            id,
+                            0,
+                            "topic-" + id,
+                            TopicOptions.DEFAULT,
+                            partitions,
+                            0,
+                            new TreeMap<>(),
+                            new TreeMap<>()));
         }
         var streams = new TreeMap<>(Map.of(0, new StreamEntry(0, 0, "large", Map.of(), TOPICS, topics)));
         return new CatalogState(1, streams, 0, new TreeMap<>(), Set.of(), Map.of());

@@ -77,7 +77,7 @@ class EventSplittingPropertyTest {
     }
 
     private static EventForm form(Split split, KeyPointer pointer, boolean atomic) {
-        return new EventForm(split, EventAttributes.NONE, pointer, null, atomic);
+        return new EventForm(split, EventAttributes.NONE, pointer, null, null, atomic);
     }
 
     private static <T> T oneOf(List<T> all, Random random) {
@@ -134,7 +134,8 @@ class EventSplittingPropertyTest {
             List<JsonNode> keys = elements.stream()
                     .map(element -> JACKSON.readTree(element).at(pointer))
                     .toList();
-            EventForm keyed = form(Split.ARRAY, new KeyPointer(pointer), false);
+            EventForm keyed =
+                    form(Split.ARRAY, new KeyPointer(pointer, "key_from"), random.nextBoolean() && elements.size() < 2);
             if (keys.stream().anyMatch(JsonNode::isContainer)) {
                 Refusal.expect(ErrorCode.BAD_REQUEST, () -> split(body, keyed, random));
             } else {

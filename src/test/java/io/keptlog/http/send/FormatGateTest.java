@@ -103,7 +103,8 @@ public class FormatGateTest {
                         new WriteOptions(true, null, false, null, MessageBatch.ANY_OFFSET),
                         new EventSendService.BatchSize(10, 1_000),
                         null,
-                        time),
+                        time,
+                        null),
                 () -> {},
                 bytes -> {});
         Refusal.expect(ErrorCode.UPGRADE_IN_PROGRESS, () -> begin.apply(new DeliveryTime.At(1))

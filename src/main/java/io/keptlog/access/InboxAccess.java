@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.access;
+
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.UserEntry;
+import io.keptlog.service.inboxes.InboxService;
+import io.keptlog.service.inboxes.InboxService.Inbox;
+import io.keptlog.service.users.UserService;
+
+/** Authenticates the requests to inboxes. A right secret never meets the login throttle, so that wrong ones cannot lock it out. Thread-safe. */
+public final class InboxAccess {
+    /** Negative, and far from the ids of users also in the low 16 bits, by which requests are counted. */
+    private static final int SHARE_BITS = 0x8000_8000;
+
+    private final InboxService inboxes;
+    private final UserService users;
+    private final Authenticator authenticator;
+    private final PasswordCheck logins;
+
+    public InboxAccess(InboxService inboxes, UserService users, Authenticator authenticator, PasswordCheck logins) {
+        this.inboxes = inboxes;
+        this.users = users;
+        this.authenticator = authenticator;
+        this.logins = logins;
+    }
+
+    /** @throws KeptlogException UNAUTHENTICATED, TOO_MANY_LOGIN_ATTEMPTS, CATALOG_FENCED, QUORUM_UNAVAILABLE */
+    public Inbox find(String secret, String address) {
+        authenticator.requireCompleteCatalog();
+        Inbox inbox = inboxes.find(secret);
+        if (inbox == null) {
+            logins.wrongSecret("(inbox)", address);
+            throw unknown();
+        }
+        return inbox;
+    }
+
+    /**
+     * The creator of an inbox that was found by this secret.
+     *
+     * @throws KeptlogException UNAUTHORIZED: the creator may no longer send
+     */
+    public Caller caller(Inbox inbox, String secret) {
+        UserEntry creator = creator(inbox);
+        Runnable recheck = () -> {
+            if (inboxes.find(secret) == null) {
+                throw unknown();
+            }
+            var unused = creator(inbox);
+        };
+        int share = inbox.entry().sha256Hex().hashCode() | SHARE_BITS;
+        var url = new Caller.Url(inbox.streamId(), inbox.topicId(), share, () -> Long.MAX_VALUE, recheck);
+        return new Caller(creator.id(), creator.username(), null, null, url);
+    }
+
+    private UserEntry creator(Inbox inbox) {
+        UserEntry user = users.find(inbox.entry().creatorId());
+        if (user == null || !user.active()) {
+            throw new KeptlogException(
+                    ErrorCode.UNAUTHORIZED, "The user who created this inbox no longer exists or is not active.");
+        }
+        if (!user.effectivePermissions().on(inbox.streamId(), inbox.topicId()).sendMessages()) {
+            throw new KeptlogException(
+                    ErrorCode.UNAUTHORIZED,
+                    "The user who created this inbox no longer has the permission send_messages.");
+        }
+        return user;
+    }
+
+    private static KeptlogException unknown() {
+        return new KeptlogException(
+                ErrorCode.UNAUTHENTICATED, "No inbox has this URL. It was deleted, or the URL is incomplete.");
+    }
+}

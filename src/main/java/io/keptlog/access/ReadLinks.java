@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.access;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import com.google.common.hash.HashFunction;
+import com.google.common.hash.Hashing;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Secrets;
+import io.keptlog.domain.catalog.UserEntry;
+import io.keptlog.domain.catalog.UserEntry.TokenEntry;
+import io.keptlog.service.Micros;
+import io.keptlog.service.users.UserService;
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.Arrays;
+import java.util.Base64;
+import java.util.HexFormat;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Issues and verifies read links. A link's secret is its signed content, so nothing is stored, and every broker accepts it. It ends with the
+ * credential that it was made with: a personal access token, or else the user's password. Thread-safe.
+ *
+ * <pre>
+ * bytes  4        4          4         8              1          8           16
+ *        user id  stream id  topic id  expiry micros  by token?  credential  HMAC-SHA256, cut
+ * </pre>
+ */
+public final class ReadLinks {
+    private static final Duration EXPIRY_MIN = Duration.ofSeconds(1);
+    private static final Duration EXPIRY_MAX = Duration.ofDays(1);
+
+    private static final int CONTENT_BYTES = 29;
+    private static final int SIGNATURE_BYTES = 16;
+    /** 45 bytes leave no spare bits in base64, so a link has one spelling. */
+    private static final Pattern SECRET = Pattern.compile(Secrets.READ_LINK_PREFIX + "[\\w-]{60}");
+
+    private final HashFunction hmac;
+    private final UserService users;
+    private final Authenticator authenticator;
+    private final PasswordCheck logins;
+    private final InstantSource clock;
+
+    public ReadLinks(
+            SigningKey key, UserService users, Authenticator authenticator, PasswordCheck logins, InstantSource clock) {
+        // A key of its own, so that no signature of a link is valid for a session.
+        this.hmac = Hashing.hmacSha256(
+                Hashing.hmacSha256(key.key()).hashString("read links", US_ASCII).asBytes());
+        this.users = users;
+        this.authenticator = authenticator;
+        this.logins = logins;
+        this.clock = clock;
+    }
+
+    /** @param credential the first 64 bits of the token's digest, or else the user's generation */
+    private record Link(int userId, int streamId, int topicId, long expiryAtMicros, boolean byToken, long credential) {}
+
+    public record Issued(String secret, long expiryAtMicros) {
+        @Override
+        public String toString() {
+            return "Issued[]";
+        }
+    }
+
+    /**
+     * The link expires no later than the personal access token of its creator.
+     *
+     * @param creator may poll the topic
+     * @param expiryMicros lifetime from now on, unsigned
+     */
+    public Issued issue(Caller creator, int streamId, int topicId, long expiryMicros) {
+        if (expiryMicros < TimeUnit.MICROSECONDS.convert(EXPIRY_MIN)
+                || expiryMicros > TimeUnit.MICROSECONDS.convert(EXPIRY_MAX)) {
+            throw invalidExpiry();
+        }
+        UserEntry user = activeUser(creator.userId());
+        long expiryAt = Micros.now(clock) + expiryMicros;
+        String digest = creator.personalToken();
+        TokenEntry token = digest == null ? null : user.token(digest);
+        if (token != null && token.expiryAtMicros() >= 0) {
+            expiryAt = Math.min(expiryAt, token.expiryAtMicros());
+        }
+        ByteBuffer bytes = ByteBuffer.allocate(CONTENT_BYTES + SIGNATURE_BYTES)
+                .putInt(user.id())
+                .putInt(streamId)
+                .putInt(topicId)
+                .putLong(expiryAt)
+                .put((byte) (digest == null ? 0 : 1))
+                .putLong(digest == null ? user.generation() : firstBits(digest));
+        byte[] signed = bytes.put(signature(bytes.array())).array();
+        return new Issued(Secrets.READ_LINK_PREFIX + Base64.getUrlEncoder().encodeToString(signed), expiryAt);
+    }
+
+    public static KeptlogException invalidExpiry() {
+        return new KeptlogException(
+                ErrorCode.BAD_REQUEST,
+                "'expiry' must be a duration from 1s to 1d, such as \"15m\". A plain number means microseconds.",
+                "expiry");
+    }
+
+    /**
+     * The creator of the link. Only a forged or damaged link counts as a failed login, because an expired one comes from a page that was left open.
+     *
+     * @throws KeptlogException UNAUTHENTICATED, UNAUTHORIZED, TOO_MANY_LOGIN_ATTEMPTS, CATALOG_FENCED
+     */
+    public Caller verify(String secret, String address) {
+        Link link = decode(secret);
+        if (link == null) {
+            logins.wrongSecret("(read link)", address);
+            throw ended("This read link is incomplete, or was not issued by this server.");
+        }
+        UserEntry user = creator(link);
+        var url = new Caller.Url(
+                link.streamId(),
+                link.topicId(),
+                user.id(),
+                () -> TimeUnit.MICROSECONDS.toNanos(link.expiryAtMicros() - Micros.now(clock)),
+                () -> {
+                    var unused = creator(link);
+                });
+        return new Caller(user.id(), user.username(), null, null, url);
+    }
+
+    private @Nullable Link decode(String secret) {
+        if (!SECRET.matcher(secret).matches()) {
+            return null;
+        }
+        byte[] bytes = Base64.getUrlDecoder().decode(secret.substring(Secrets.READ_LINK_PREFIX.length()));
+        if (!MessageDigest.isEqual(signature(bytes), Arrays.copyOfRange(bytes, CONTENT_BYTES, bytes.length))) {
+            return null;
+        }
+        ByteBuffer in = ByteBuffer.wrap(bytes);
+        return new Link(in.getInt(), in.getInt(), in.getInt(), in.getLong(), in.get() != 0, in.getLong());
+    }
+
+    private byte[] signature(byte[] bytes) {
+        return Arrays.copyOf(hmac.hashBytes(bytes, 0, CONTENT_BYTES).asBytes(), SIGNATURE_BYTES);
+    }
+
+    private UserEntry creator(Link link) {
+        if (Micros.now(clock) >= link.expiryAtMicros()) {
+            throw ended("This read link has expired.");
+        }
+        authenticator.requireCompleteCatalog();
+        UserEntry user = activeUser(link.userId());
+        boolean sameCredential = link.byToken()
+                ? user.tokens().values().stream().anyMatch(token -> firstBits(token.sha256Hex()) == link.credential())
+                : user.generation() == link.credential();
+        if (!sameCredential) {
+            throw ended("This read link has ended, because the token or password that made it is no longer valid.");
+        }
+        if (!user.effectivePermissions().on(link.streamId(), link.topicId()).pollMessages()) {
+            throw new KeptlogException(
+                    ErrorCode.UNAUTHORIZED,
+                    "The user who made this read link no longer has the permission poll_messages.");
+        }
+        return user;
+    }
+
+    private UserEntry activeUser(int userId) {
+        UserEntry user = users.find(userId);
+        if (user == null || !user.active()) {
+            throw ended("The user who made this read link no longer exists or is not active.");
+        }
+        return user;
+    }
+
+    private static long firstBits(String sha256Hex) {
+        return HexFormat.fromHexDigitsToLong(sha256Hex, 0, 2 * Long.BYTES);
+    }
+
+    private static KeptlogException ended(String reason) {
+        return new KeptlogException(ErrorCode.UNAUTHENTICATED, reason);
+    }
+}

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.edge;
+
+import io.keptlog.access.Caller;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
+import org.springframework.http.HttpHeaders;
+
+/** Serves the URLs whose path has a secret instead of credentials. */
+public interface SecretRoute {
+    String INBOXES = "/inboxes/";
+    String READ_LINKS = "/read-links/";
+
+    /** The path up to the secret. */
+    String prefix();
+
+    /** For the header {@code Allow}. */
+    String methods();
+
+    /** The error for any other method. */
+    default KeptlogException notAllowed(HttpServletResponse response) {
+        response.setHeader(HttpHeaders.ALLOW, methods());
+        return new KeptlogException(ErrorCode.METHOD_NOT_ALLOWED, "This URL only accepts " + methods() + ".");
+    }
+
+    /**
+     * @param secret not decoded
+     * @param below what follows the secret in the path; empty, or a text that begins with a slash
+     */
+    void serve(
+            String secret, String below, HttpServletRequest request, HttpServletResponse response, Admission admission)
+            throws IOException;
+
+    /** Runs a handler within the caller's share of the limits. Answers its errors. */
+    interface Admission {
+        void admit(Caller caller, FastRoute.Body body, Handler handler) throws IOException;
+    }
+
+    interface Handler {
+        void handle(HttpServletRequest request, HttpServletResponse response) throws Exception;
+    }
+}

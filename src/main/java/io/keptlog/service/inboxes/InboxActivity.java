@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.inboxes;
+
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Secrets;
+import io.keptlog.domain.catalog.CatalogChange.InboxesCalled;
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.InboxEntry.Activity;
+import io.keptlog.domain.catalog.InboxEntry.Refusal;
+import io.keptlog.service.Micros;
+import io.keptlog.service.inboxes.InboxService.Inbox;
+import io.keptlog.storage.Catalog;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Knows when each inbox was last called, and why it last refused a request. A call only changes memory. {@link #store} copies that to the catalog,
+ * for each inbox about once a minute, so that other brokers and the next start know it too. Thread-safe.
+ */
+public final class InboxActivity {
+    private static final long STORE_EVERY_MICROS = TimeUnit.MINUTES.toMicros(1);
+    private static final int REASON_MAX_CHARS = 300;
+
+    private final Catalog catalog;
+    private final InstantSource clock;
+    /** What the catalog may lack; at most one entry for each inbox. */
+    private final Map<Key, Activity> recent = new ConcurrentHashMap<>();
+
+    public InboxActivity(Catalog catalog, InstantSource clock) {
+        this.catalog = catalog;
+        this.clock = clock;
+    }
+
+    /** By digest, because the name of a deleted inbox can be used again. */
+    private record Key(int streamId, int topicId, String sha256Hex) {
+        static Key of(Inbox inbox) {
+            return new Key(inbox.streamId(), inbox.topicId(), inbox.entry().sha256Hex());
+        }
+
+        @Nullable
+        Inbox in(CatalogState state) {
+            return InboxService.find(state, streamId, topicId, sha256Hex);
+        }
+    }
+
+    /** @param error null if the request was accepted */
+    public void called(Inbox inbox, @Nullable KeptlogException error) {
+        long now = Micros.now(clock);
+        Refusal refusal = error == null ? null : new Refusal(now, error.code().code(), shortened(error.reason()));
+        recent.merge(Key.of(inbox), new Activity(now, refusal), Activity::and);
+    }
+
+    /** Ends between two characters, because half of a surrogate pair cannot be stored. */
+    private static String shortened(String reason) {
+        String text = Secrets.hidden(reason);
+        return text.codePointCount(0, text.length()) <= REASON_MAX_CHARS
+                ? text
+                : text.substring(0, text.offsetByCodePoints(0, REASON_MAX_CHARS)) + "…";
+    }
+
+    public Activity of(Inbox inbox) {
+        return inbox.entry().activity().and(recent.getOrDefault(Key.of(inbox), Activity.NONE));
+    }
+
+    /**
+     * Stores what is due, as one change. After a failure it is still due.
+     *
+     * @throws KeptlogException the catalog cannot be changed
+     */
+    public void store() {
+        long now = Micros.now(clock);
+        Map<Key, Activity> due = new HashMap<>();
+        recent.forEach((key, activity) -> {
+            Inbox inbox = key.in(catalog.state());
+            if (inbox == null) {
+                recent.remove(key);
+            } else if (Math.abs(now - inbox.entry().activity().calledAtMicros()) >= STORE_EVERY_MICROS) {
+                due.put(key, activity);
+            }
+        });
+        if (!due.isEmpty()) {
+            catalog.change(state -> change(state, due));
+            due.forEach(recent::remove);
+        }
+    }
+
+    private static InboxesCalled change(CatalogState state, Map<Key, Activity> due) {
+        List<InboxesCalled.Called> called = new ArrayList<>();
+        due.forEach((key, activity) -> {
+            Inbox inbox = key.in(state);
+            if (inbox != null) {
+                called.add(new InboxesCalled.Called(
+                        key.streamId(),
+                        key.topicId(),
+                        inbox.entry().name(),
+                        inbox.entry().activity().and(activity)));
+            }
+        });
+        return new InboxesCalled(called);
+    }
+}

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.inboxes;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import com.google.common.util.concurrent.RateLimiter;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Secrets;
+import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.InboxEntry;
+import io.keptlog.domain.catalog.InboxEntry.Activity;
+import io.keptlog.domain.catalog.InboxEntry.Settings;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.service.CatalogLookup;
+import io.keptlog.service.CatalogLookup.Missing;
+import io.keptlog.service.FormatGate;
+import io.keptlog.service.Micros;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
+import java.security.MessageDigest;
+import java.security.SecureRandom;
+import java.time.InstantSource;
+import java.util.Base64;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.apache.commons.codec.digest.DigestUtils;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Creates, finds and deletes inboxes. A secret is {@code kpin_STREAMID_TOPICID_RANDOM} with 256 random bits, so that a look-up checks the inboxes
+ * of one topic only. The catalog keeps its SHA-256. Thread-safe.
+ */
+public final class InboxService {
+    public static final int INBOXES_PER_TOPIC_MAX = 100;
+
+    private static final int SETTING_MAX_CHARS = 1_000;
+    private static final int RANDOM_BYTES = 32;
+    private static final Pattern SECRET = Pattern.compile(Secrets.INBOX_PREFIX + "(\\d{1,9})_(\\d{1,9})_[\\w-]{43}");
+    /** How often unknown secrets, which anybody can send, make a broker ask the metadata store. */
+    private static final int CATCH_UPS_PER_SECOND = 10;
+
+    private final Catalog catalog;
+    private final FormatGate format;
+    private final InstantSource clock;
+    private final SecureRandom random = new SecureRandom();
+    private final RateLimiter catchUps = RateLimiter.create(CATCH_UPS_PER_SECOND);
+
+    public InboxService(Catalog catalog, FormatGate format, InstantSource clock) {
+        this.catalog = catalog;
+        this.format = format;
+        this.clock = clock;
+    }
+
+    /** An inbox and its topic. */
+    public record Inbox(int streamId, int topicId, InboxEntry entry) {}
+
+    /** A new inbox. Its secret is shown once and stored nowhere. */
+    public record Created(Inbox inbox, String secret) {
+        @Override
+        public String toString() {
+            return "Created[" + inbox.entry().name() + "]";
+        }
+    }
+
+    /** Sorted by name. */
+    public List<Inbox> list(Identifier stream, Identifier topic) {
+        TopicEntry found = CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC);
+        return found.inboxes().values().stream()
+                .map(entry -> new Inbox(found.streamId(), found.id(), entry))
+                .toList();
+    }
+
+    public Created create(Identifier stream, Identifier topic, String name, int creatorId, Settings settings) {
+        format.require(Format.JOBS, "Inboxes");
+        CatalogLookup.requireName(name, ErrorCode.BAD_REQUEST);
+        if (name.equals(".") || name.equals("..")) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST, "The name must not be '.' or '..', which no path can contain.", "name");
+        }
+        requireShort(settings.keyFrom(), "key_from");
+        requireShort(settings.idFrom(), "id_from");
+        requireShort(String.join(",", settings.keepHeaders()), "keep_headers");
+        byte[] bytes = new byte[RANDOM_BYTES];
+        random.nextBytes(bytes);
+        String randomPart = Base64.getUrlEncoder().withoutPadding().encodeToString(bytes);
+        CatalogChange.InboxCreated created = catalog.change(state -> {
+            TopicEntry parent = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
+            requireRoom(parent, name);
+            String digest = DigestUtils.sha256Hex(secret(parent.streamId(), parent.id(), randomPart));
+            return new CatalogChange.InboxCreated(
+                    parent.streamId(),
+                    parent.id(),
+                    new InboxEntry(name, digest, Micros.now(clock), creatorId, settings, Activity.NONE));
+        });
+        return new Created(
+                new Inbox(created.streamId(), created.topicId(), created.inbox()),
+                secret(created.streamId(), created.topicId(), randomPart));
+    }
+
+    private static String secret(int streamId, int topicId, String randomPart) {
+        return Secrets.INBOX_PREFIX + streamId + "_" + topicId + "_" + randomPart;
+    }
+
+    private static void requireShort(@Nullable String setting, String field) {
+        if (setting != null && setting.length() > SETTING_MAX_CHARS) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "'" + field + "' can have at most " + SETTING_MAX_CHARS + " characters.",
+                    field);
+        }
+    }
+
+    private static void requireRoom(TopicEntry topic, String name) {
+        if (topic.inboxes().containsKey(name)) {
+            throw new KeptlogException(
+                    ErrorCode.INBOX_NAME_ALREADY_EXISTS,
+                    "The topic already has an inbox named '" + name + "'. Delete it to get a new URL.",
+                    "name");
+        }
+        if (topic.inboxes().size() >= INBOXES_PER_TOPIC_MAX) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "A topic can have at most " + INBOXES_PER_TOPIC_MAX + " inboxes; delete one first.");
+        }
+    }
+
+    public void delete(Identifier stream, Identifier topic, String name) {
+        catalog.change(state -> {
+            TopicEntry parent = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
+            if (!parent.inboxes().containsKey(name)) {
+                throw new KeptlogException(
+                        ErrorCode.RESOURCE_NOT_FOUND,
+                        "The topic has no inbox named '" + Secrets.hidden(name) + "'.",
+                        "name");
+            }
+            return new CatalogChange.InboxDeleted(parent.streamId(), parent.id(), name);
+        });
+    }
+
+    /**
+     * Null if no inbox has this secret. Also finds one that another broker has just created.
+     *
+     * @throws KeptlogException QUORUM_UNAVAILABLE: the broker cannot tell
+     */
+    public @Nullable Inbox find(String secret) {
+        Matcher parts = SECRET.matcher(secret);
+        if (!parts.matches()) {
+            return null;
+        }
+        int streamId = Integer.parseInt(parts.group(1));
+        int topicId = Integer.parseInt(parts.group(2));
+        String digest = DigestUtils.sha256Hex(secret);
+        Inbox known = find(catalog.state(), streamId, topicId, digest);
+        return known == null && catchUps.tryAcquire() ? find(catalog.latest(), streamId, topicId, digest) : known;
+    }
+
+    static @Nullable Inbox find(CatalogState state, int streamId, int topicId, String sha256Hex) {
+        TopicEntry topic = state.findTopic(streamId, topicId);
+        if (topic == null) {
+            return null;
+        }
+        byte[] digest = sha256Hex.getBytes(US_ASCII);
+        for (InboxEntry entry : topic.inboxes().values()) {
+            if (MessageDigest.isEqual(digest, entry.sha256Hex().getBytes(US_ASCII))) {
+                return new Inbox(streamId, topicId, entry);
+            }
+        }
+        return null;
+    }
+}
