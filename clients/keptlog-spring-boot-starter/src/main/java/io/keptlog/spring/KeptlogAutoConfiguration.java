@@ -15,6 +15,7 @@ import org.springframework.boot.context.properties.EnableConfigurationProperties
 import org.springframework.boot.health.autoconfigure.contributor.ConditionalOnEnabledHealthIndicator;
 import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.boot.ssl.SslBundles;
+import org.springframework.boot.thread.Threading;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.env.Environment;
@@ -56,6 +57,7 @@ public final class KeptlogAutoConfiguration {
                 .batchBytes(bytes(settings.batchSize(), "batch-size"))
                 .maxBlock(settings.maxBlock())
                 .deliveryTimeout(settings.deliveryTimeout())
+                .durability(settings.durability())
                 .build();
         return new KeptlogTemplate(producer, converter, observations, properties.shutdownTimeout());
     }
@@ -70,9 +72,10 @@ public final class KeptlogAutoConfiguration {
     /** Runs after all beans exist, so that a class which uses the template can also declare topics. Listeners start later. */
     @Bean
     @ConditionalOnBooleanProperty(name = "keptlog.client.declare-topics", matchIfMissing = true)
-    SmartInitializingSingleton keptlogTopicDeclarer(KeptlogClient client, ObjectProvider<KeptlogTopic> topics) {
-        return () ->
-                new TopicDeclarer(client.admin()).declare(topics.orderedStream().toList());
+    SmartInitializingSingleton keptlogTopicDeclarer(
+            KeptlogClient client, ObjectProvider<KeptlogTopic> topics, ListenerRegistry listeners) {
+        return () -> new TopicDeclarer(client.admin(), listeners.starts())
+                .declare(topics.orderedStream().toList());
     }
 
     @Bean
@@ -80,8 +83,12 @@ public final class KeptlogAutoConfiguration {
             ConfigurableListableBeanFactory beans,
             KeptlogClient client,
             PayloadConverter converter,
-            Observations observations) {
-        return new ListenerRegistry(beans, client, converter, observations, properties);
+            Observations observations,
+            Environment environment) {
+        var containers =
+                new ContainerFactory(client, observations, properties, Threading.VIRTUAL.isActive(environment));
+        return new ListenerRegistry(
+                beans, converter, containers, properties.listener().autoStartup());
     }
 
     @Configuration(proxyBeanMethods = false)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.spring;
 
+import io.keptlog.client.Durability;
 import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -50,12 +51,14 @@ record KeptlogClientProperties(
      * @param batchSize Size of the longest request. A larger message goes alone.
      * @param maxBlock Time for which a send may block, for example while the buffer is full.
      * @param deliveryTimeout Time for which a message is retried.
+     * @param durability Least durability of a write. It always has that of its topic.
      */
     record Producer(
             @DefaultValue("32MB") DataSize bufferSize,
             @DefaultValue("1MB") DataSize batchSize,
             @DefaultValue("60s") Duration maxBlock,
-            @DefaultValue("2m") Duration deliveryTimeout) {}
+            @DefaultValue("2m") Duration deliveryTimeout,
+            @DefaultValue("replicated") Durability durability) {}
 
     /**
      * All listeners.
@@ -63,7 +66,7 @@ record KeptlogClientProperties(
      * @param autoStartup Whether listeners start with the application.
      * @param concurrency Number of threads of a listener that does not set its own.
      * @param maxMessages Number of events that a thread claims at once. More are faster, and more come again after a crash.
-     * @param handlerTimeout Time that a listener may take for one event before it is interrupted.
+     * @param handlerTimeout Time that a listener may take for one event or batch before it is interrupted.
      */
     record Listener(
             @DefaultValue("true") boolean autoStartup,

@@ -6,6 +6,7 @@ import java.lang.annotation.ElementType;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
+import org.springframework.aot.hint.annotation.Reflective;
 
 /**
  * Calls a method of a bean for each event of a topic. All instances of the application share the work; events with the same key are handled in order.
@@ -15,11 +16,15 @@ import java.lang.annotation.Target;
  * back-off, except for a {@link io.keptlog.client.RejectException} and a payload that cannot be converted, which make it a dead letter at once. An
  * event may come again after a crash, so the method should be safe to repeat.
  *
+ * <p>If the methods of one group take different types, each event goes to the method for its {@link #type}. They then share their threads, and a
+ * setting on one of them counts for all.
+ *
  * <p>All attributes may contain {@code ${…}} and {@code #{…}}.
  */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)
 @Target({ElementType.METHOD, ElementType.ANNOTATION_TYPE})
+@Reflective(ListenerHints.class)
 public @interface KeptlogListener {
     /** The name of the stream. */
     String stream();
@@ -27,9 +32,42 @@ public @interface KeptlogListener {
     /** The name of the topic. */
     String topic();
 
-    /** The name of the group. One that does not exist is created with the default options. */
-    String group();
+    /** The name of the group, which is created if it does not exist. Only a {@link #broadcast} listener has none. */
+    String group() default "";
+
+    /**
+     * With "true", every instance of the application gets every event from its start on, one at a time. The server keeps nothing for such a
+     * listener, so an event that fails is logged and skipped.
+     */
+    String broadcast() default "false";
+
+    /**
+     * The names of the types that this method takes, as in the header {@code ce-type} or {@code keptlog-type}. The default is the name that
+     * {@link KeptlogTemplate} gives to the payload's class; but the only method of a group takes every event unless it names types.
+     */
+    String[] type() default {};
+
+    /**
+     * With "true", the method takes a {@code List} of payloads, a {@code List} of events, or both. It can name the one that failed with a
+     * {@link io.keptlog.client.BatchFailedException}.
+     */
+    String batch() default "false";
+
+    /** The name for {@link KeptlogListenerRegistry}, health and logs. The default is the class and the method, such as {@code Orders.ship}. */
+    String id() default "";
 
     /** The number of threads, which may exceed that of the partitions. The default is {@code keptlog.client.listener.concurrency}. */
     String concurrency() default "";
+
+    /** How many events a thread claims at once. The default is {@code keptlog.client.listener.max-messages}, and at least 100 for a batch. */
+    String maxMessages() default "";
+
+    /** How soon others get this instance's events if it dies, such as "10s". The default is the group's {@code lease}. */
+    String lease() default "";
+
+    /**
+     * Where a new group or a broadcast listener begins: "first", "now", an RFC 3339 time, or a duration ago such as "15m". The default is "first"
+     * for a group and "now" for a broadcast. A group that exists is not moved.
+     */
+    String start() default "";
 }

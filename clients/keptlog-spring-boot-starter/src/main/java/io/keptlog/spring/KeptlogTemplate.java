@@ -6,14 +6,26 @@ import io.keptlog.client.Producer;
 import io.keptlog.client.Receipt;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
+import org.springframework.util.ClassUtils;
 
 /**
  * Sends the application's objects. Thread-safe. It batches and retries as a {@link Producer} does: without duplicates, and in the order of each key.
  *
  * <p>A {@code byte[]} is sent as it is, a {@code String} as text, a {@link Message} with its own key and headers, and anything else as JSON.
+ * The application's own types get the header {@code keptlog-type}: their {@code @JsonTypeName}, or else their simple name.
  */
 public class KeptlogTemplate {
+    private static final Log LOG = LogFactory.getLog(KeptlogTemplate.class);
+    private static final boolean HAS_TRANSACTIONS = ClassUtils.isPresent(
+            "org.springframework.transaction.support.TransactionSynchronizationManager",
+            KeptlogTemplate.class.getClassLoader());
+
+    private final AtomicBoolean hasWarned = new AtomicBoolean();
     private final Producer producer;
     private final PayloadConverter converter;
     private final Observations observations;
@@ -28,13 +40,23 @@ public class KeptlogTemplate {
     }
 
     /**
-     * Sends a payload. The message is safe only when the future has its receipt.
+     * Sends a payload at once, also inside a transaction. The message is safe only when the future has its receipt.
      *
      * @return the receipt, or a {@link io.keptlog.client.SendException} that says whether the message may have been stored
      * @throws tools.jackson.core.JacksonException if the payload cannot be written as JSON
      */
     public CompletableFuture<Receipt> send(String stream, String topic, Object payload) {
-        return observations.send(stream, topic, toMessage(payload), message -> producer.send(stream, topic, message));
+        if (isInTransaction() && AfterCommit.mayWrite() && hasWarned.compareAndSet(false, true)) {
+            LOG.warn(
+                    "A message was sent inside a transaction. It leaves before the commit, and a rollback does not take it back."
+                            + " Use sendAfterCommit, or Spring Modulith's @Externalized. This is logged once: topic="
+                            + stream + "/" + topic + " transaction=" + AfterCommit.transactionName());
+        }
+        return sendNow(stream, topic, toMessage(payload));
+    }
+
+    CompletableFuture<Receipt> sendNow(String stream, String topic, Message message) {
+        return observations.send(stream, topic, message, traced -> producer.send(stream, topic, traced));
     }
 
     /** Sends a payload with a key. Messages with the same key are stored and handled in the order in which they were sent. */
@@ -42,7 +64,37 @@ public class KeptlogTemplate {
         return send(stream, topic, key == null ? payload : toMessage(payload).withKey(key));
     }
 
-    /** Converts a payload as {@code send} does, so that you can add headers, an id or a partition before you send it. */
+    /**
+     * Sends a payload when this thread's transaction has committed, or at once if there is none. The payload is converted now. If the application
+     * dies between the commit and the receipt, the message is lost; Spring Modulith's {@code @Externalized} closes that gap.
+     *
+     * @return the receipt, or a {@link io.keptlog.client.SendException}, which is also logged. A rollback cancels the future. Waiting for it inside
+     *     the transaction would never end, so that throws an {@link IllegalStateException}
+     * @throws tools.jackson.core.JacksonException if the payload cannot be written as JSON
+     */
+    public CompletableFuture<Receipt> sendAfterCommit(String stream, String topic, Object payload) {
+        Message message = toMessage(payload);
+        Supplier<CompletableFuture<Receipt>> send =
+                () -> sendNow(stream, topic, message).whenComplete((receipt, failure) -> {
+                    if (failure != null) {
+                        LOG.error("A send has failed after its commit: topic=" + stream + "/" + topic, failure);
+                    }
+                });
+        return isInTransaction() ? AfterCommit.run(send) : send.get();
+    }
+
+    /** The same as {@link #sendAfterCommit(String, String, Object)}, with a key. The messages of a transaction leave in the order of the calls. */
+    public CompletableFuture<Receipt> sendAfterCommit(
+            String stream, String topic, @Nullable String key, Object payload) {
+        return sendAfterCommit(
+                stream, topic, key == null ? payload : toMessage(payload).withKey(key));
+    }
+
+    private static boolean isInTransaction() {
+        return HAS_TRANSACTIONS && AfterCommit.isInTransaction();
+    }
+
+    /** Converts a payload as {@code send} does, so that you can add headers, an id, a partition or a time of delivery before you send it. */
     public Message toMessage(Object payload) {
         return converter.toMessage(payload);
     }

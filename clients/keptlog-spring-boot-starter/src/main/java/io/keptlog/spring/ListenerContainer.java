@@ -1,93 +1,89 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.spring;
 
-import io.keptlog.client.Event;
-import io.keptlog.client.EventHandler;
 import io.keptlog.client.KeptlogException;
-import io.keptlog.client.RejectException;
-import io.keptlog.client.Worker;
-import io.keptlog.client.WorkerListener;
 import java.net.HttpURLConnection;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Runs the worker of one listener. If its topic is missing, it tries again, because another application may create it. Any other refusal is
- * final: a new worker would create a deleted group again, and handle the whole topic once more.
- */
-final class ListenerContainer implements WorkerListener {
-    private static final Log LOG = LogFactory.getLog(ListenerContainer.class);
-    private static final long TOPIC_WAIT_SECONDS = 5;
+/** Gets events for one listener, or for the methods that share them by type. It can be stopped and started again. */
+abstract class ListenerContainer {
+    private static final long RETRY_SECONDS = 5;
 
-    private final String name;
-    private final Worker.Builder settings;
-    private final EventHandler handler;
+    private final List<ListenerEndpoint> listeners;
+    private volatile CompletableFuture<Void> resumed = CompletableFuture.allOf();
     private volatile @Nullable KeptlogException refusal;
 
-    ListenerContainer(String name, Worker.Builder settings, EventHandler handler) {
-        this.name = name;
-        this.settings = settings;
-        this.handler = handler;
+    ListenerContainer(List<ListenerEndpoint> listeners) {
+        this.listeners = listeners;
     }
 
-    /** Runs until {@code stop} completes. The result completes when the worker has ended, which its shutdown timeout limits. */
-    CompletableFuture<Void> start(CompletableFuture<Boolean> stop) {
+    /** Runs until {@code stop} completes, on a thread that keeps the JVM alive. The shutdown timeout limits the wait for the result. */
+    final CompletableFuture<Void> start(CompletableFuture<Boolean> stop) {
         return CompletableFuture.runAsync(() -> run(stop), task -> {
-            var thread = new Thread(task, "keptlog-listener-" + name);
+            var thread = new Thread(task, "keptlog-listener-" + name());
             thread.setDaemon(false);
             thread.start();
         });
     }
 
-    private void run(CompletableFuture<Boolean> stop) {
-        do {
-            refusal = null;
-            try (Worker worker = settings.listener(this).start(handler)) {
-                // A failure has gone to onFatal.
-                CompletableFuture.anyOf(stop, worker.termination().exceptionally(reported -> null))
-                        .join();
-            }
-        } while (isMissingTopic(refusal)
-                && !stop.copy()
-                        .completeOnTimeout(false, TOPIC_WAIT_SECONDS, TimeUnit.SECONDS)
-                        .join());
+    abstract void run(CompletableFuture<Boolean> stop);
+
+    /** Completes when the application may go on without missing an event. */
+    CompletableFuture<Void> ready() {
+        return CompletableFuture.allOf();
     }
 
-    private static boolean isMissingTopic(@Nullable KeptlogException why) {
-        return why != null
-                && why.status() == HttpURLConnection.HTTP_NOT_FOUND
-                && !why.code().startsWith("consumer_group_");
-    }
-
-    String name() {
-        return name;
-    }
-
-    /** Why the listener does not run. */
-    Optional<KeptlogException> refusal() {
-        return Optional.ofNullable(refusal);
-    }
-
-    @Override
-    public void onFatal(KeptlogException why) {
-        refusal = why;
-        if (isMissingTopic(why)) {
-            LOG.warn("A listener waits for its topic: listener=" + name + ": " + why.getMessage());
-        } else {
-            LOG.error("A listener has stopped: listener=" + name, why);
+    synchronized void setPaused(boolean paused) {
+        if (!paused) {
+            resumed.complete(null);
+        } else if (!isPaused()) {
+            resumed = new CompletableFuture<>();
         }
     }
 
-    @Override
-    public void onFailure(Event event, Throwable failure) {
-        LOG.warn(
-                (failure instanceof RejectException ? "An event was rejected" : "A listener failed") + ": listener="
-                        + name + " partition=" + event.partition() + " offset=" + event.offset() + " delivery="
-                        + event.deliveryCount(),
-                failure);
+    final boolean isPaused() {
+        return !resumed.isDone();
+    }
+
+    /** False if the container is to stop. */
+    final boolean awaitResumed(CompletableFuture<Boolean> stop) {
+        CompletableFuture.anyOf(resumed, stop).join();
+        return !stop.isDone();
+    }
+
+    /** False if the container is to stop. */
+    static boolean awaitRetry(CompletableFuture<Boolean> stop) {
+        return !stop.copy()
+                .completeOnTimeout(false, RETRY_SECONDS, TimeUnit.SECONDS)
+                .join();
+    }
+
+    /** A proxy without a server may answer 404 too, but has no code. */
+    static boolean isMissingTopic(KeptlogException why) {
+        return why.status() == HttpURLConnection.HTTP_NOT_FOUND
+                && !why.code().isEmpty()
+                && !why.code().startsWith("consumer_group_");
+    }
+
+    final List<ListenerEndpoint> listeners() {
+        return listeners;
+    }
+
+    final String name() {
+        return String.join(
+                ",", listeners.stream().map(ListenerEndpoint::id).distinct().toList());
+    }
+
+    /** Why the listener does not run. */
+    final Optional<KeptlogException> refusal() {
+        return Optional.ofNullable(refusal);
+    }
+
+    final void setRefusal(@Nullable KeptlogException why) {
+        refusal = why;
     }
 }

@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.spring;
 
-import io.keptlog.client.KeptlogClient;
-import io.keptlog.client.Worker;
-import java.lang.reflect.Method;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.springframework.aop.framework.autoproxy.AutoProxyUtils;
 import org.springframework.aop.scope.ScopedProxyUtils;
 import org.springframework.beans.factory.SmartInitializingSingleton;
@@ -19,75 +23,62 @@ import org.springframework.context.SmartLifecycle;
 import org.springframework.core.MethodIntrospector;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.core.annotation.AnnotationUtils;
+import org.springframework.util.Assert;
 import org.springframework.util.ClassUtils;
 
 /** Finds the listener methods, also those of lazy beans, and starts and stops them with the application. */
-final class ListenerRegistry implements SmartInitializingSingleton, SmartLifecycle {
+final class ListenerRegistry implements KeptlogListenerRegistry, SmartInitializingSingleton, SmartLifecycle {
     /** Listeners start after the web server and stop before it, as those of Spring for Apache Kafka do. */
     private static final int PHASE = DEFAULT_PHASE - 100;
+    /** A server that is away must not hold up the application's start for long. */
+    private static final long READY_WAIT_SECONDS = 10;
 
     private final ConfigurableListableBeanFactory beans;
-    private final KeptlogClient client;
     private final PayloadConverter converter;
-    private final Observations observations;
-    private final KeptlogClientProperties properties;
-    private final List<ListenerContainer> containers = new CopyOnWriteArrayList<>();
+    private final ContainerFactory factory;
+    private final boolean isAutoStartup;
+    private boolean hasSearched;
+    private volatile List<ListenerContainer> containers = List.of();
     private volatile CompletableFuture<Boolean> stop = CompletableFuture.completedFuture(true);
     private volatile CompletableFuture<Void> ended = CompletableFuture.allOf();
 
     ListenerRegistry(
             ConfigurableListableBeanFactory beans,
-            KeptlogClient client,
             PayloadConverter converter,
-            Observations observations,
-            KeptlogClientProperties properties) {
+            ContainerFactory factory,
+            boolean isAutoStartup) {
         this.beans = beans;
-        this.client = client;
         this.converter = converter;
-        this.observations = observations;
-        this.properties = properties;
+        this.factory = factory;
+        this.isAutoStartup = isAutoStartup;
     }
 
     @Override
     public void afterSingletonsInstantiated() {
-        for (String bean : beans.getBeanNamesForType(Object.class)) {
-            if (ScopedProxyUtils.isScopedTarget(bean)) {
-                continue;
-            }
-            Class<?> type = AutoProxyUtils.determineTargetClass(beans, bean);
-            if (type != null && AnnotationUtils.isCandidateClass(type, KeptlogListener.class)) {
-                MethodIntrospector.MetadataLookup<KeptlogListener> lookup =
-                        method -> AnnotatedElementUtils.findMergedAnnotation(method, KeptlogListener.class);
-                MethodIntrospector.selectMethods(type, lookup)
-                        .forEach((method, listener) -> containers.add(
-                                container(beans.getBean(bean), ClassUtils.getUserClass(type), method, listener)));
-            }
+        if (!hasSearched) {
+            hasSearched = true;
+            containers = List.copyOf(factory.containersFor(search()));
         }
     }
 
-    private ListenerContainer container(Object bean, Class<?> type, Method method, KeptlogListener listener) {
-        String name = type.getSimpleName() + "." + method.getName();
-        try {
-            String stream = resolve(listener.stream());
-            String topic = resolve(listener.topic());
-            String group = resolve(listener.group());
-            String concurrency = resolve(listener.concurrency()).strip();
-            KeptlogClientProperties.Listener defaults = properties.listener();
-            Worker.Builder worker = client.newWorker(stream, topic, group)
-                    .concurrency(concurrency.isEmpty() ? defaults.concurrency() : Integer.parseInt(concurrency))
-                    .maxMessages(defaults.maxMessages())
-                    .handlerTimeout(defaults.handlerTimeout())
-                    .shutdownTimeout(properties.shutdownTimeout());
-            return new ListenerContainer(
-                    name,
-                    worker,
-                    observations.observed(stream, topic, group, new ListenerMethod(bean, type, method, converter)));
-        } catch (IllegalArgumentException | IllegalStateException e) {
-            String reason = e instanceof NumberFormatException
-                    ? "concurrency must be a number. " + e.getMessage()
-                    : e.getMessage();
-            throw new IllegalStateException("The @KeptlogListener " + name + " is not valid. " + reason, e);
+    private List<ListenerEndpoint> search() {
+        List<ListenerEndpoint> found = new ArrayList<>();
+        for (String name : beans.getBeanNamesForType(Object.class)) {
+            if (ScopedProxyUtils.isScopedTarget(name)) {
+                continue;
+            }
+            Class<?> type = AutoProxyUtils.determineTargetClass(beans, name);
+            if (type != null && AnnotationUtils.isCandidateClass(type, KeptlogListener.class)) {
+                MethodIntrospector.MetadataLookup<KeptlogListener> lookup =
+                        method -> AnnotatedElementUtils.findMergedAnnotation(method, KeptlogListener.class);
+                MethodIntrospector.selectMethods(type, lookup).forEach((method, listener) -> {
+                    var bean = new ListenerEndpoint.Bean(name, beans.getBean(name), ClassUtils.getUserClass(type));
+                    found.add(ListenerEndpoint.of(bean, method, listener, this::resolve, converter));
+                });
+            }
         }
+        found.sort(Comparator.comparing(ListenerEndpoint::name));
+        return found;
     }
 
     /** Spring leaves a placeholder as it is if the application has no configurer for them. */
@@ -100,6 +91,29 @@ final class ListenerRegistry implements SmartInitializingSingleton, SmartLifecyc
         return resolved;
     }
 
+    private Stream<ListenerEndpoint> listeners() {
+        return containers.stream().flatMap(container -> container.listeners().stream());
+    }
+
+    private static GroupName groupOf(ListenerEndpoint listener) {
+        return new GroupName(listener.stream(), listener.topic(), listener.group());
+    }
+
+    Set<GroupName> groups() {
+        return listeners()
+                .filter(listener -> !listener.isBroadcast())
+                .map(ListenerRegistry::groupOf)
+                .collect(Collectors.toSet());
+    }
+
+    /** Where listeners want their new groups to begin. Call it when all singletons exist. */
+    Map<GroupName, String> starts() {
+        afterSingletonsInstantiated();
+        Map<GroupName, String> starts = new HashMap<>();
+        listeners().forEach(listener -> listener.start().ifPresent(start -> starts.put(groupOf(listener), start)));
+        return starts;
+    }
+
     /** The listeners that the server has refused, each with the reason. */
     Map<String, String> refused() {
         Map<String, String> refused = new TreeMap<>();
@@ -109,11 +123,44 @@ final class ListenerRegistry implements SmartInitializingSingleton, SmartLifecyc
     }
 
     @Override
+    public Set<String> getListenerIds() {
+        return listeners().map(ListenerEndpoint::id).collect(Collectors.toCollection(TreeSet::new));
+    }
+
+    @Override
+    public void pause(String id) {
+        withId(id).forEach(container -> container.setPaused(true));
+    }
+
+    @Override
+    public void resume(String id) {
+        withId(id).forEach(container -> container.setPaused(false));
+    }
+
+    @Override
+    public boolean isPauseRequested(String id) {
+        return withId(id).stream().allMatch(ListenerContainer::isPaused);
+    }
+
+    private List<ListenerContainer> withId(String id) {
+        List<ListenerContainer> found = containers.stream()
+                .filter(container -> container.listeners().stream()
+                        .anyMatch(listener -> listener.id().equals(id)))
+                .toList();
+        Assert.notEmpty(found, () -> "No listener has the id " + id + ". The ids are " + getListenerIds() + ".");
+        return found;
+    }
+
+    @Override
     public synchronized void start() {
         if (!isRunning()) {
             stop = new CompletableFuture<>();
             ended = CompletableFuture.allOf(
                     containers.stream().map(container -> container.start(stop)).toArray(CompletableFuture<?>[]::new));
+            CompletableFuture.allOf(
+                            containers.stream().map(ListenerContainer::ready).toArray(CompletableFuture<?>[]::new))
+                    .completeOnTimeout(null, READY_WAIT_SECONDS, TimeUnit.SECONDS)
+                    .join();
         }
     }
 
@@ -131,7 +178,7 @@ final class ListenerRegistry implements SmartInitializingSingleton, SmartLifecyc
 
     @Override
     public boolean isAutoStartup() {
-        return properties.listener().autoStartup();
+        return isAutoStartup;
     }
 
     @Override

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.spring;
 
+import io.keptlog.client.BatchHandler;
 import io.keptlog.client.Event;
 import io.keptlog.client.EventHandler;
-import io.keptlog.client.Header;
 import io.keptlog.client.Message;
 import io.keptlog.client.Receipt;
+import io.micrometer.common.KeyValue;
 import io.micrometer.observation.Observation;
 import io.micrometer.observation.ObservationRegistry;
 import io.micrometer.observation.transport.ReceiverContext;
@@ -14,7 +15,6 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
-import org.jspecify.annotations.Nullable;
 
 /** Observes sends and listeners, with OpenTelemetry's names for messaging. The application's tracer writes and reads the headers. */
 final class Observations {
@@ -49,44 +49,43 @@ final class Observations {
 
     /** A message that is sent on has the headers of its earlier span, which these replace. */
     private static Message withTrace(Message message, Map<String, String> trace) {
-        Message traced = Message.of(message.payload())
-                .withKeyBytes(message.keyBytes())
-                .withContentType(message.contentType())
-                .withId(message.id());
-        if (message.partition().isPresent()) {
-            traced = traced.withPartition(message.partition().getAsInt());
-        }
-        for (Header header : message.headers()) {
-            if (!trace.containsKey(header.name())) {
-                traced = traced.withHeader(header.name(), header.value());
-            }
-        }
+        Message traced = message;
         for (Map.Entry<String, String> header : trace.entrySet()) {
-            traced = traced.withHeader(header.getKey(), header.getValue());
+            traced = traced.withoutHeader(header.getKey()).withHeader(header.getKey(), header.getValue());
         }
         return traced;
     }
 
-    EventHandler observed(String stream, String topic, String group, EventHandler handler) {
+    /** Lets another thread continue the current observation. */
+    Runnable continuing(Runnable task) {
+        Observation current = registry.getCurrentObservation();
+        return current == null ? task : () -> current.scoped(task);
+    }
+
+    EventHandler observed(ListenerEndpoint listener, EventHandler handler) {
         return event -> {
-            var context = new ReceiverContext<Event>((carrier, name) -> header(event, name));
+            var context = new ReceiverContext<Event>((carrier, name) -> EventHeaders.last(event, name));
             context.setCarrier(event);
             context.setRemoteServiceName("keptlog");
-            observation("keptlog.listener", "process", stream + "/" + topic, context)
-                    .lowCardinalityKeyValue("messaging.consumer.group.name", group)
-                    .highCardinalityKeyValue("messaging.destination.partition.id", Integer.toString(event.partition()))
-                    .highCardinalityKeyValue("messaging.keptlog.offset", Long.toString(event.offset()))
-                    .<Exception>observeChecked(() -> handler.handle(event));
+            processing(listener, event, context).<Exception>observeChecked(() -> handler.handle(event));
         };
     }
 
-    /** The header may have come through HTTP, where case does not matter. */
-    private static @Nullable String header(Event event, String name) {
-        return event.headers().stream()
-                .filter(header -> header.name().equalsIgnoreCase(name))
-                .reduce((earlier, later) -> later)
-                .map(Header::text)
-                .orElse(null);
+    /** A batch has many senders, so it begins a trace of its own. */
+    BatchHandler observedBatch(ListenerEndpoint listener, BatchHandler handler) {
+        return events -> processing(listener, events.get(0), new Observation.Context())
+                .highCardinalityKeyValue("messaging.batch.message_count", Integer.toString(events.size()))
+                .<Exception>observeChecked(() -> handler.handle(events));
+    }
+
+    /** A broadcast has the group's tag too, because Prometheus needs the same tags on all meters of a name. */
+    private Observation processing(ListenerEndpoint listener, Event first, Observation.Context context) {
+        return observation("keptlog.listener", "process", listener.stream() + "/" + listener.topic(), context)
+                .lowCardinalityKeyValue(
+                        "messaging.consumer.group.name",
+                        listener.isBroadcast() ? KeyValue.NONE_VALUE : listener.group())
+                .highCardinalityKeyValue("messaging.destination.partition.id", Integer.toString(first.partition()))
+                .highCardinalityKeyValue("messaging.keptlog.offset", Long.toString(first.offset()));
     }
 
     private Observation observation(String name, String operation, String destination, Observation.Context context) {

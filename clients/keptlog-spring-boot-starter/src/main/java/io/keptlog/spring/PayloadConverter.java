@@ -6,20 +6,31 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.keptlog.client.Event;
 import io.keptlog.client.Message;
 import io.keptlog.client.RejectException;
+import io.keptlog.client.ReturnException;
 import java.lang.reflect.Type;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.Charset;
+import java.time.Duration;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
+import org.springframework.core.NestedExceptionUtils;
 import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JavaType;
+import tools.jackson.databind.exc.InvalidDefinitionException;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Turns the application's objects into messages, and events into objects. */
 final class PayloadConverter {
     private static final Pattern CHARSET = Pattern.compile(";\\s*charset=\"?([^\";\\s]+)", Pattern.CASE_INSENSITIVE);
+    private static final Pattern OBJECT = Pattern.compile("\uFEFF?\\s*\\{");
+    private static final String UNFINISHED_OBJECT = "{\"\": \"\"";
+    private static final Duration BROKEN_TYPE_DELAY = Duration.ofSeconds(10);
+    private static final Log LOG = LogFactory.getLog(PayloadConverter.class);
 
     private final JsonMapper json;
 
@@ -38,7 +49,33 @@ final class PayloadConverter {
         if (payload instanceof String text) {
             return Message.text(text);
         }
-        return Message.of(json.writeValueAsBytes(payload)).withContentType("application/json");
+        Message message = Message.of(json.writeValueAsBytes(payload)).withContentType("application/json");
+        return TypeNames.of(payload instanceof Enum<?> constant ? constant.getDeclaringClass() : payload.getClass())
+                .map(name -> message.withHeader(TypeNames.HEADER, name))
+                .orElse(message);
+    }
+
+    /** Fails for a type that Jackson could read from no event. The trial's JSON breaks off, so no constructor is called with made-up values. */
+    void requireReadable(Type type) {
+        JavaType wanted = json.constructType(type);
+        if (wanted.hasRawClass(byte[].class) || wanted.hasRawClass(String.class)) {
+            return;
+        }
+        try {
+            var unused = json.readValue((isList(wanted) ? "[" : "") + UNFINISHED_OBJECT, wanted);
+        } catch (InvalidDefinitionException e) {
+            throw new IllegalStateException(cannotConstruct(type, e), e);
+        } catch (RuntimeException expected) {
+            LOG.trace("Jackson knows how to construct " + type.getTypeName(), expected);
+        }
+    }
+
+    private static boolean isList(JavaType type) {
+        return type.isCollectionLikeType() || type.isArrayType();
+    }
+
+    private static String cannotConstruct(Type type, InvalidDefinitionException why) {
+        return "Jackson cannot construct " + type.getTypeName() + ": " + why.getOriginalMessage();
     }
 
     /**
@@ -46,6 +83,7 @@ final class PayloadConverter {
      *
      * @return null for an empty payload and for JSON's null, unless the type is text or bytes
      * @throws RejectException if the payload is not of this type, which no retry would change
+     * @throws ReturnException if the fault is in the type, so that the event waits for a corrected application
      */
     @Nullable
     Object fromEvent(Event event, Type type) {
@@ -60,10 +98,24 @@ final class PayloadConverter {
             return text.isEmpty()
                     ? null
                     : json.readValue(text.startsWith("\uFEFF") ? text.substring(1) : text, json.constructType(type));
+        } catch (InvalidDefinitionException e) {
+            LOG.error("An event waits until the application can read it: partition=" + event.partition() + " offset="
+                    + event.offset() + ": " + cannotConstruct(type, e));
+            throw new ReturnException(cannotConstruct(type, e), BROKEN_TYPE_DELAY);
         } catch (JacksonException e) {
-            throw new RejectException(
-                    "The payload cannot be read as " + type.getTypeName() + ": " + e.getOriginalMessage(), e);
+            if (isList(json.constructType(type)) && OBJECT.matcher(text).lookingAt()) {
+                throw new RejectException(
+                        "The payload is a JSON object, but the listener takes a list. To get several events at once, set batch = \"true\".",
+                        e);
+            }
+            throw new RejectException("The payload cannot be read as " + type.getTypeName() + ": " + rootMessage(e), e);
         }
+    }
+
+    /** A constructor's own complaint says more than Jackson's wrapper, and a reason is short. */
+    private static String rootMessage(JacksonException failure) {
+        Throwable root = NestedExceptionUtils.getMostSpecificCause(failure);
+        return root instanceof JacksonException own ? own.getOriginalMessage() : root.toString();
     }
 
     private static String text(Event event) {

@@ -20,9 +20,12 @@ final class TopicDeclarer {
     private static final Set<String> ONLY_FOR_NEW_GROUPS = Set.of("start", "paused");
 
     private final Admin admin;
+    private final Map<GroupName, String> starts;
 
-    TopicDeclarer(Admin admin) {
+    /** The starts are those of listeners, for groups that are created here before their listener runs. */
+    TopicDeclarer(Admin admin, Map<GroupName, String> starts) {
         this.admin = admin;
+        this.starts = starts;
     }
 
     /** Groups come last, because they may name another topic for their dead letters. */
@@ -70,8 +73,10 @@ final class TopicDeclarer {
     }
 
     private void declareGroup(KeptlogTopic topic, String group, Map<String, String> options) {
+        Map<String, String> forNewGroup = new HashMap<>(options);
+        forNewGroup.computeIfAbsent("start", option -> starts.get(new GroupName(topic.stream, topic.name, group)));
         Map<String, String> actual =
-                admin.createGroup(topic.stream, topic.name, group, options).options();
+                admin.createGroup(topic.stream, topic.name, group, forNewGroup).options();
         Map<String, String> changes = new HashMap<>(options);
         changes.keySet().removeAll(ONLY_FOR_NEW_GROUPS);
         changes.entrySet().removeIf(option -> option.getValue().equals(actual.get(option.getKey())));

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpsConfigurator;
 import com.sun.net.httpserver.HttpsServer;
+import io.keptlog.client.Event;
 import io.keptlog.client.KeptlogClient;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -22,6 +23,9 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.springframework.aot.hint.RuntimeHints;
+import org.springframework.aot.hint.annotation.ReflectiveRuntimeHintsRegistrar;
+import org.springframework.aot.hint.predicate.RuntimeHintsPredicates;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.ssl.SslAutoConfiguration;
 import org.springframework.boot.health.contributor.HealthIndicator;
@@ -192,6 +196,87 @@ class KeptlogAutoConfigurationTest {
         assertFails(
                 withToken().withBean(Configured.class).withPropertyValues("group=g", "threads=many"),
                 "concurrency must be a number");
+    }
+
+    interface Shape {}
+
+    record Placed(int order) {}
+
+    record Paid(int order) {}
+
+    static class NoGroup {
+        @KeptlogListener(stream = "s", topic = "t")
+        void handle(String text) {}
+    }
+
+    static class Abstract {
+        @KeptlogListener(stream = "s", topic = "t", group = "g")
+        void handle(Shape shape) {}
+    }
+
+    static class NoConstructor {
+        static class Point {
+            Point(String x, String y) {}
+
+            Point(int x, int y) {}
+        }
+
+        @KeptlogListener(stream = "s", topic = "t", group = "g", batch = "true")
+        void handle(List<Point> points) {}
+    }
+
+    static class BatchOfOne {
+        @KeptlogListener(stream = "s", topic = "t", group = "g", batch = "true")
+        void handle(Placed order) {}
+    }
+
+    static class EventsWithoutBatch {
+        @KeptlogListener(stream = "s", topic = "t", group = "g")
+        void handle(List<Event> events) {}
+    }
+
+    static class Nameless {
+        @KeptlogListener(stream = "s", topic = "t", group = "g")
+        void text(String text) {}
+
+        @KeptlogListener(stream = "s", topic = "t", group = "g")
+        void map(Map<String, Object> map) {}
+    }
+
+    static class TwoTypes {
+        @KeptlogListener(stream = "s", topic = "t", group = "g", lease = "${lease:5s}", start = "${start:}")
+        void placed(Placed order) {}
+
+        @KeptlogListener(stream = "s", topic = "t", group = "g", lease = "5s", type = "${type:Paid}")
+        void paid(Paid order) {}
+    }
+
+    @Test
+    void aListenerThatCouldOnlyDoDamageFailsTheStart() {
+        assertFails(withToken().withBean(NoGroup.class), "It needs a group, or broadcast");
+        assertFails(withToken().withBean(Abstract.class), "Jackson cannot construct");
+        assertFails(withToken().withBean(NoConstructor.class), "Jackson cannot construct");
+        assertFails(withToken().withBean(BatchOfOne.class), "must be a List");
+        assertFails(withToken().withBean(EventsWithoutBatch.class), "needs batch");
+        assertFails(withToken().withBean(Nameless.class), "Nameless.map and Nameless.text share their events");
+        Map.of(
+                        "type=Placed", "both take the type Placed",
+                        "lease=6s", "lease must not differ",
+                        "lease=5", "lease must be a duration with a unit",
+                        "start=latest", "start must be first, now")
+                .forEach((property, reason) ->
+                        assertFails(withToken().withBean(TwoTypes.class).withPropertyValues(property), reason));
+    }
+
+    @Test
+    void springAotLearnsTheListenersAndTheirPayloads() throws Exception {
+        var hints = new RuntimeHints();
+        new ReflectiveRuntimeHintsRegistrar().registerRuntimeHints(hints, TwoTypes.class);
+
+        assertThat(hints)
+                .matches(RuntimeHintsPredicates.reflection().onMethodInvocation(TwoTypes.class, "placed"))
+                .matches(RuntimeHintsPredicates.reflection()
+                        .onConstructorInvocation(Paid.class.getDeclaredConstructor(int.class)));
     }
 
     private static void assertFails(ApplicationContextRunner application, String reason) {

@@ -8,18 +8,12 @@ import static org.awaitility.Awaitility.await;
 
 import io.keptlog.client.Durability;
 import io.keptlog.client.Event;
-import io.keptlog.client.KeptlogClient;
 import io.keptlog.client.Message;
 import io.keptlog.client.Receipt;
 import io.keptlog.client.RejectException;
-import io.keptlog.spring.test.EmbeddedKeptlog;
 import io.micrometer.observation.Observation;
 import io.micrometer.observation.ObservationRegistry;
 import io.micrometer.tracing.Tracer;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -30,53 +24,26 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.IntStream;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.condition.EnabledIf;
 import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.beans.factory.annotation.Autowired;
-import org.springframework.boot.autoconfigure.AutoConfigurations;
-import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.boot.health.contributor.Status;
-import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Lazy;
-import org.springframework.core.env.Environment;
 
-/** The starter against a real server. The token stands for one that a developer has set for another server. */
-@SpringBootTest(
-        properties = {"keptlog.client.token=other", "shop=shop", "spring.jackson.property-naming-strategy=SNAKE_CASE"})
-@EmbeddedKeptlog(serverProperties = "keptlog.write-timeout=30s")
-@EnabledIf(value = "serverIsBuilt", disabledReason = "Build the server first: mvn -DskipTests package")
-@Timeout(180)
-class WithServerTest {
-    private static final Duration PATIENCE = Duration.ofMinutes(1);
-
-    @Autowired
-    KeptlogTemplate template;
-
-    @Autowired
-    KeptlogClient client;
-
+/** Sending, listening and declaring. */
+class WithServerTest extends WithServer {
     @Autowired
     Shop shop;
-
-    @Autowired
-    Environment environment;
 
     record Order(int orderNumber, String item) {}
 
     record Handled(Order order, Event event, String traceId) {}
 
-    static boolean serverIsBuilt() {
-        return Files.isRegularFile(Path.of(System.getProperty("keptlog.jar", "")));
-    }
-
     @Configuration
-    @EnableAutoConfiguration
-    static class Application {
+    static class Shopping {
         @Bean
         KeptlogTopic orders() {
             return KeptlogTopic.of("shop", "orders")
@@ -300,23 +267,5 @@ class WithServerTest {
                     template.send("shop", "advised", "text").join();
                     assertThat(take(advised, 1)).containsExactly("text");
                 });
-    }
-
-    /** Another application on the same server. */
-    private ApplicationContextRunner application() {
-        return new ApplicationContextRunner()
-                .withConfiguration(AutoConfigurations.of(KeptlogAutoConfiguration.class))
-                .withPropertyValues(List.of("url", "username", "password", "token").stream()
-                        .map(name -> "keptlog.client." + name + "=" + environment.getProperty("keptlog.client." + name))
-                        .toArray(String[]::new));
-    }
-
-    private static <T> List<T> take(BlockingQueue<T> queue, int count) throws InterruptedException {
-        List<T> taken = new ArrayList<>();
-        while (taken.size() < count) {
-            taken.add(Objects.requireNonNull(
-                    queue.poll(PATIENCE.toSeconds(), SECONDS), () -> "Only these arrived: " + taken));
-        }
-        return taken;
     }
 }

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.spring;
+
+import io.keptlog.client.KeptlogException;
+import io.keptlog.client.Message;
+import io.keptlog.client.Receipt;
+import java.time.Duration;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+import org.jspecify.annotations.Nullable;
+import org.springframework.context.ApplicationContext;
+import org.springframework.context.expression.BeanFactoryResolver;
+import org.springframework.expression.spel.support.StandardEvaluationContext;
+import org.springframework.modulith.events.EventExternalizationConfiguration;
+import org.springframework.modulith.events.EventExternalized;
+import org.springframework.modulith.events.RoutingTarget;
+import org.springframework.modulith.events.core.EventPublicationRegistry;
+import org.springframework.modulith.events.core.PublicationTargetIdentifier;
+import org.springframework.modulith.events.support.BrokerRouting;
+import org.springframework.scheduling.concurrent.CustomizableThreadFactory;
+import org.springframework.util.Assert;
+
+/**
+ * Sends Spring Modulith's publications, and completes each when it has its receipt. Whatever fails stays incomplete in the database, and its id is
+ * the idempotency key, so a resubmission is stored once.
+ *
+ * <p>One thread sends, without waiting for receipts, so events keep their order; Modulith's {@code @Async} pool would not. Other threads record the
+ * results, because the producer's threads must not wait for a database connection.
+ */
+final class ModulithExternalizer {
+    private static final Log LOG = LogFactory.getLog(ModulithExternalizer.class);
+    private static final PublicationTargetIdentifier LISTENER = PublicationTargetIdentifier.of(ModulithListener.ID);
+    /** More publications wait in the database for their resubmission, so an outage never blocks a commit. */
+    private static final int UNFINISHED_MAX = 100_000;
+
+    private static final int RECORDING_THREADS = 2;
+
+    private final ApplicationContext context;
+    private final EventExternalizationConfiguration configuration;
+    private final KeptlogTemplate template;
+    private final Observations observations;
+    private final @Nullable EventPublicationRegistry registry;
+    private final PublicationIds ids;
+    private final StandardEvaluationContext expressions = new StandardEvaluationContext();
+    private final Semaphore room = new Semaphore(UNFINISHED_MAX);
+    private final ExecutorService sending = threads("keptlog-externalizer-", 1);
+    private final ExecutorService recording = threads("keptlog-publications-", RECORDING_THREADS);
+    private final Duration shutdownTimeout;
+
+    ModulithExternalizer(
+            ApplicationContext context,
+            EventExternalizationConfiguration configuration,
+            KeptlogTemplate template,
+            Observations observations,
+            @Nullable EventPublicationRegistry registry,
+            PublicationIds ids,
+            Duration shutdownTimeout) {
+        this.context = context;
+        this.configuration = configuration;
+        this.template = template;
+        this.observations = observations;
+        this.registry = registry;
+        this.ids = ids;
+        this.shutdownTimeout = shutdownTimeout;
+        expressions.setBeanResolver(new BeanFactoryResolver(context));
+    }
+
+    /** The queue is limited by {@code room}. What comes after the shutdown is dropped, and stays incomplete. */
+    private static ExecutorService threads(String name, int count) {
+        var factory = new CustomizableThreadFactory(name);
+        factory.setDaemon(true);
+        return new ThreadPoolExecutor(
+                count,
+                count,
+                0,
+                TimeUnit.SECONDS,
+                new LinkedBlockingQueue<>(),
+                factory,
+                new ThreadPoolExecutor.DiscardPolicy());
+    }
+
+    void externalize(Object event) {
+        if (room.tryAcquire()) {
+            sending.execute(observations.continuing(() -> start(event)));
+        } else {
+            LOG.warn("A publication waits for its resubmission, because " + UNFINISHED_MAX
+                    + " others are unfinished or the application stops: type="
+                    + event.getClass().getName());
+        }
+    }
+
+    private void start(Object event) {
+        CompletableFuture<?> sent;
+        try {
+            sent = send(event, registry == null ? null : ids.markProcessing(registry, event, LISTENER));
+        } catch (RuntimeException e) {
+            sent = CompletableFuture.failedFuture(e);
+        }
+        var unused = sent.whenCompleteAsync((externalized, failure) -> record(event, externalized, failure), recording);
+    }
+
+    private CompletableFuture<EventExternalized<Object, Receipt>> send(Object event, @Nullable UUID publication) {
+        RoutingTarget target = configuration.determineTarget(event);
+        Object payload = configuration.map(event);
+        BrokerRouting routing = BrokerRouting.of(target, expressions);
+        String destination = routing.getTarget(payload);
+        String[] names = destination.split("/", 2);
+        Assert.state(
+                names.length == 2,
+                () -> "The target of @Externalized must be stream/topic, such as shop/orders, not " + destination
+                        + ".");
+
+        Message message = template.toMessage(payload);
+        if (message.keyBytes() == null && target.getKey() != null) {
+            message = message.withKey(routing.getKey(payload));
+        }
+        for (Map.Entry<String, Object> header :
+                configuration.getHeadersFor(payload).entrySet()) {
+            message = header.getValue() instanceof byte[] bytes
+                    ? message.withHeader(header.getKey(), bytes)
+                    : message.withHeader(header.getKey(), String.valueOf(header.getValue()));
+        }
+        if (publication != null) {
+            message = message.withId(message.id() == null ? publication.toString() : message.id())
+                    .withIdempotencyKey(publication.toString());
+        }
+        return template.sendNow(names[0], names[1], message)
+                .thenApply(receipt -> new EventExternalized<>(event, payload, target, receipt));
+    }
+
+    private void record(Object event, @Nullable Object externalized, @Nullable Throwable failure) {
+        try {
+            if (failure == null || isRepeat(failure)) {
+                if (registry != null) {
+                    registry.markCompleted(event, LISTENER);
+                }
+                if (externalized != null) {
+                    context.publishEvent(externalized);
+                }
+            } else {
+                LOG.error(
+                        "A publication was not sent, and waits for its resubmission: type="
+                                + event.getClass().getName(),
+                        failure);
+                if (registry != null) {
+                    registry.markFailed(event, LISTENER);
+                }
+            }
+        } catch (RuntimeException e) {
+            LOG.error(
+                    "The result of a publication was not recorded: type="
+                            + event.getClass().getName(),
+                    e);
+        } finally {
+            room.release();
+        }
+    }
+
+    /** The publication is stored already, with other bytes: a resubmission has another trace, for example. */
+    private static boolean isRepeat(Throwable failure) {
+        Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+        return cause instanceof KeptlogException refusal && refusal.code().equals("idempotency_key_reused");
+    }
+
+    /** Runs before the template and the database are closed, because this bean depends on them. */
+    void shutDown() throws InterruptedException {
+        try {
+            if (!room.tryAcquire(UNFINISHED_MAX, shutdownTimeout.toNanos(), TimeUnit.NANOSECONDS)) {
+                LOG.warn("Publications are left for their resubmission: count="
+                        + (UNFINISHED_MAX - room.availablePermits()));
+            }
+        } finally {
+            sending.shutdownNow();
+            recording.shutdownNow();
+        }
+    }
+}
