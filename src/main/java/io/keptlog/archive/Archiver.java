@@ -2,6 +2,7 @@
 package io.keptlog.archive;
 
 import com.google.common.base.Suppliers;
+import io.keptlog.archive.Stopping.Stage;
 import io.keptlog.archive.commit.Committer;
 import io.keptlog.archive.commit.RefusedException;
 import io.keptlog.archive.commit.Source;
@@ -11,6 +12,7 @@ import io.keptlog.archive.format.ArchivedLog;
 import io.keptlog.archive.format.Manifest;
 import io.keptlog.archive.store.ObjectStore;
 import io.keptlog.domain.ArchiveStatus;
+import io.keptlog.domain.ArchiveStatus.State;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability.AtRisk;
 import io.keptlog.domain.KeptlogException;
@@ -26,7 +28,6 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
@@ -54,7 +55,7 @@ public final class Archiver implements Archive, AutoCloseable {
     private static final Duration LAST_COMMIT_WAIT = Duration.ofSeconds(2);
     private static final Duration WARN_EVERY = Duration.ofMinutes(1);
     private static final Duration COUNT_EVERY = Duration.ofMillis(500);
-    /** A call to a file system that has gone away can neither be ended nor time out, so it is only reported. */
+    /** Calls to the store have deadlines of their own. Those to the local disk do not, and are only reported. */
     private static final Duration STALLED_AFTER = Duration.ofMinutes(10);
 
     private static final int HOLES_SHOWN_MAX = 10;
@@ -70,25 +71,15 @@ public final class Archiver implements Archive, AutoCloseable {
     private final Backlog backlog;
     private final Supplier<Totals> totals;
     private final Thread thread = Thread.ofPlatform().daemon().name("archive").unstarted(this::run);
-
-    /** Ends the waits of writers and the housekeeping. */
-    private final CountDownLatch stopping = new CountDownLatch(1);
-
-    /** Asks for the last commit. */
-    private final CountDownLatch closing = new CountDownLatch(1);
-
-    /** Ends uploads. */
-    private final CountDownLatch closed = new CountDownLatch(1);
+    private final Stopping stopping = new Stopping();
 
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
     private final AtomicInteger waiters = new AtomicInteger();
 
-    private volatile @Nullable Committer committer;
-    private volatile @Nullable Housekeeper housekeeper;
-    private volatile @Nullable String failure;
-    private volatile boolean refused;
-    private volatile boolean sameDevice;
+    private volatile @Nullable Place place;
+    private volatile Outcome outcome = new Outcome(State.STARTING, null);
+
     /** When the thread began its current step, or its latest upload; null while it pauses. */
     private volatile @Nullable Instant busySince;
 
@@ -96,6 +87,16 @@ public final class Archiver implements Archive, AutoCloseable {
     private @Nullable ObjectStore store;
 
     private Deadline quietUntil = Deadline.inNanos(0);
+
+    /** What exists once the store has shown that it is an archive. */
+    private record Place(Committer committer, Housekeeper housekeeper, boolean sameDevice) {}
+
+    /**
+     * Of the latest round. {@code STARTING} is only the first state and {@code REFUSED} only the last; the other two can follow each other.
+     *
+     * @param reason why it is failing or refused
+     */
+    private record Outcome(State state, @Nullable String reason) {}
 
     private record Totals(AtRisk behind, List<Manifest.Hole> holes) {}
 
@@ -116,15 +117,23 @@ public final class Archiver implements Archive, AutoCloseable {
     }
 
     private void run() {
-        for (boolean last = false; !last && !refused; ) {
-            last = closing.getCount() == 0;
+        for (boolean last = false; !last && !is(State.REFUSED); ) {
+            last = stopping.reached(Stage.LAST_COMMIT);
             BooleanSupplier due = nextCommit();
             attempt(() -> round(due));
-            while (!refused && !due.getAsBoolean()) {
-                boolean unused = Deadline.in(LOOK_EVERY).await(closing);
+            Place open = place;
+            if (open != null) {
+                open.housekeeper.startIfDue();
+            }
+            while (!is(State.REFUSED) && !due.getAsBoolean()) {
+                boolean unused = stopping.await(Stage.LAST_COMMIT, Deadline.in(LOOK_EVERY));
             }
         }
         attempt(this::release);
+    }
+
+    private boolean is(State state) {
+        return outcome.state == state;
     }
 
     /** Call when a commit begins. */
@@ -132,10 +141,10 @@ public final class Archiver implements Archive, AutoCloseable {
         Deadline regular = Deadline.in(settings.interval());
         Deadline forWaiters = Deadline.in(WAITERS_EVERY);
         long bytes = logs.appendedBytes();
-        return () -> closing.getCount() == 0
+        return () -> stopping.reached(Stage.LAST_COMMIT)
                 || regular.passed()
                 || (waiters.get() > 0 && forWaiters.passed())
-                || (failure == null && Math.abs(logs.appendedBytes() - bytes) >= COMMIT_BYTES);
+                || (!is(State.FAILING) && Math.abs(logs.appendedBytes() - bytes) >= COMMIT_BYTES);
     }
 
     private interface Step {
@@ -147,9 +156,8 @@ public final class Archiver implements Archive, AutoCloseable {
         try {
             step.run();
         } catch (RefusedException e) {
-            failure = e.getMessage();
-            refused = true;
-            stopping.countDown();
+            outcome = new Outcome(State.REFUSED, e.getMessage());
+            stopping.advanceTo(Stage.WAITS_ENDED);
             LOG.error("Nothing is archived. {}", e.getMessage());
         } catch (IOException | KeptlogException e) {
             failed(String.valueOf(e.getMessage()), null);
@@ -162,7 +170,7 @@ public final class Archiver implements Archive, AutoCloseable {
     }
 
     private void failed(String reason, @Nullable Throwable unexpected) {
-        failure = reason;
+        outcome = is(State.REFUSED) ? outcome : new Outcome(State.FAILING, reason);
         if (quietUntil.passed()) {
             quietUntil = Deadline.in(WARN_EVERY);
             LOG.warn("The archive is falling behind, and the server keeps trying. {}", reason, unexpected);
@@ -170,38 +178,37 @@ public final class Archiver implements Archive, AutoCloseable {
     }
 
     private void round(BooleanSupplier commitDue) throws IOException {
-        ObjectStore place = store == null ? settings.url().open() : store;
-        store = place;
-        Committer open = committer == null
-                ? new Committer(place, source, settings.forCommits(), uploadThrottle(), clock)
-                : committer;
-        committer = open;
-        if (housekeeper == null) {
-            var unused = ArchiveMarker.read(place);
-            sameDevice = isOnSameDevice(place);
-        }
+        Committer open = place().committer;
         open.commit();
         wakeWaiters();
         // At least one step after each commit, so that repacking also gets on under load.
-        boolean more = closing.getCount() > 0 && open.repack();
-        if (failure != null || housekeeper == null) {
+        boolean more = !stopping.reached(Stage.LAST_COMMIT) && open.repack();
+        if (!is(State.RUNNING)) {
             LOG.info(
                     "The archive is up to date: commit={}",
                     Objects.requireNonNull(open.confirmed()).number());
-        }
-        failure = null;
-        if (housekeeper == null) {
-            var started = new Housekeeper(open, settings, clock, stopping);
-            housekeeper = started;
-            started.start();
+            outcome = new Outcome(State.RUNNING, null);
         }
         while (more && !commitDue.getAsBoolean()) {
             more = open.repack();
         }
     }
 
+    private Place place() throws IOException {
+        Place known = place;
+        if (known == null) {
+            store = store == null ? settings.url().open() : store;
+            var unused = ArchiveMarker.read(store);
+            var committer = new Committer(store, source, settings.forCommits(), uploadThrottle(), clock);
+            var housekeeper = new Housekeeper(committer, settings, clock, stopping, () -> is(State.FAILING));
+            known = new Place(committer, housekeeper, isOnSameDevice(store));
+            place = known;
+        }
+        return known;
+    }
+
     private Throttle uploadThrottle() {
-        var pace = new Pace(settings.uploadBytesPerSecond(), closed);
+        var pace = stopping.pace(settings.uploadBytesPerSecond(), Stage.CLOSED);
         return bytes -> {
             busySince = null;
             pace.before(bytes);
@@ -214,12 +221,12 @@ public final class Archiver implements Archive, AutoCloseable {
         Instant since = busySince;
         return since != null && since.plus(STALLED_AFTER).isBefore(clock.instant())
                 ? "Archiving has made no progress since " + since + ": the archive or the disk does not answer."
-                : failure;
+                : outcome.reason;
     }
 
-    private boolean isOnSameDevice(ObjectStore place) {
+    private boolean isOnSameDevice(ObjectStore archive) {
         try {
-            return place.sharesDeviceWith(source.dataDir());
+            return archive.sharesDeviceWith(source.dataDir());
         } catch (IOException e) {
             LOG.warn("The archive's device is unknown, so it counts as that of the data directory: {}", e.toString());
             return true;
@@ -230,8 +237,9 @@ public final class Archiver implements Archive, AutoCloseable {
         if (store != null) {
             store.close();
         }
-        if (committer != null) {
-            committer.close();
+        Place open = place;
+        if (open != null) {
+            open.committer.close();
         }
     }
 
@@ -245,8 +253,8 @@ public final class Archiver implements Archive, AutoCloseable {
     }
 
     private Committer.@Nullable Confirmed confirmed() {
-        Committer open = committer;
-        return open == null || refused ? null : open.confirmed();
+        Place open = place;
+        return open == null || is(State.REFUSED) ? null : open.committer.confirmed();
     }
 
     @Override
@@ -263,7 +271,7 @@ public final class Archiver implements Archive, AutoCloseable {
             boolean unused = deadline.await(
                     changed,
                     () -> archivedEnd(ref, incarnation) >= endOffset
-                            || stopping.getCount() == 0
+                            || stopping.reached(Stage.WAITS_ENDED)
                             || isGone(ref, incarnation));
         } finally {
             lock.unlock();
@@ -300,7 +308,9 @@ public final class Archiver implements Archive, AutoCloseable {
 
     @Override
     public long deletableEnd(PartitionSpec partition) {
-        return refused || isDiskNearlyFull() ? Long.MAX_VALUE : archivedEnd(partition.ref(), partition.incarnation());
+        return is(State.REFUSED) || isDiskNearlyFull()
+                ? Long.MAX_VALUE
+                : archivedEnd(partition.ref(), partition.incarnation());
     }
 
     @Override
@@ -315,36 +325,36 @@ public final class Archiver implements Archive, AutoCloseable {
 
     @Override
     public ArchiveStatus status() {
-        Committer open = committer;
-        Housekeeper chores = housekeeper;
+        Place open = place;
         Committer.Confirmed now = confirmed();
         Totals counted = totals.get();
         String failed = whyStuck();
         List<String> problems = new ArrayList<>(Stream.ofNullable(failed).toList());
-        int damaged = open == null ? 0 : open.damagedObjects();
+        int damaged = open == null ? 0 : open.committer.damagedObjects();
         if (damaged > 0) {
             problems.add("Objects of the archive are missing or damaged (" + damaged
                     + "). The server is uploading their content again.");
         }
+        boolean sameDevice = open != null && open.sameDevice;
         if (sameDevice) {
             problems.add("The archive is on the same device as the data directory, and would be lost with it.");
         }
-        problems.addAll(open == null ? List.of() : open.problems());
-        problems.addAll(chores == null ? List.of() : chores.problems());
+        if (open != null) {
+            problems.addAll(open.committer.problems());
+            problems.addAll(open.housekeeper.problems());
+        }
         counted.holes.stream().limit(HOLES_SHOWN_MAX).forEach(hole -> problems.add(hole.text()));
-        long verified = open == null ? 0 : open.verifiedMillis();
-        ArchiveStatus.State state = refused
-                ? ArchiveStatus.State.REFUSED
-                : failed != null
-                        ? ArchiveStatus.State.FAILING
-                        : now == null ? ArchiveStatus.State.STARTING : ArchiveStatus.State.RUNNING;
+        long verified = open == null ? 0 : open.committer.verifiedMillis();
+        State state = is(State.REFUSED)
+                ? State.REFUSED
+                : failed != null ? State.FAILING : now == null ? State.STARTING : State.RUNNING;
         return new ArchiveStatus(
                 state,
                 counted.behind,
                 now == null ? null : Instant.ofEpochMilli(now.summary().momentMillis()),
                 verified == 0 ? null : Instant.ofEpochMilli(verified),
                 sameDevice,
-                open != null && open.isUnfenced(),
+                open != null && open.committer.isUnfenced(),
                 damaged,
                 counted.holes.size(),
                 problems);
@@ -352,7 +362,7 @@ public final class Archiver implements Archive, AutoCloseable {
 
     /** The first step of a stop: writers that wait for the archive get their answer, so that the web server can finish. */
     public void endWaits() {
-        stopping.countDown();
+        stopping.advanceTo(Stage.WAITS_ENDED);
         wakeWaiters();
     }
 
@@ -360,10 +370,10 @@ public final class Archiver implements Archive, AutoCloseable {
     @Override
     public void close() {
         endWaits();
-        closing.countDown();
+        stopping.advanceTo(Stage.LAST_COMMIT);
         if (thread.isAlive() && !Deadline.in(LAST_COMMIT_WAIT).join(thread)) {
             LOG.warn("The archive did not take the last commit in time; the next start catches up");
         }
-        closed.countDown();
+        stopping.advanceTo(Stage.CLOSED);
     }
 }

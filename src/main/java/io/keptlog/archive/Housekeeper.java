@@ -1,36 +1,56 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.archive;
 
+import io.keptlog.archive.Stopping.Stage;
+import io.keptlog.archive.commit.Cleaner;
 import io.keptlog.archive.commit.Committer;
 import io.keptlog.domain.Deadline;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;
-import java.util.Collection;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Cleans an archive up once a day, and reads it back slowly. Each has a thread of its own, so neither delays the other or a commit. */
+/** Cleans an archive up, and reads it back slowly. Each has a thread of its own, so neither delays the other or a commit. */
 final class Housekeeper {
     private static final Logger LOG = LoggerFactory.getLogger(Housekeeper.class);
 
-    private static final Duration CLEAN_EVERY = Duration.ofDays(1);
+    private static final Duration LOOK_EVERY = Duration.ofMinutes(1);
     private static final Duration RETRY_AFTER = Duration.ofMinutes(10);
 
     private final Committer committer;
     private final ArchiveSettings settings;
     private final InstantSource clock;
-    private final CountDownLatch stopped;
+    private final Stopping stopping;
+    private final BooleanSupplier commitsFail;
     private final Map<String, String> failures = new ConcurrentHashMap<>();
+    private final AtomicBoolean started = new AtomicBoolean();
+    private volatile List<String> clockProblems = List.of();
 
-    Housekeeper(Committer committer, ArchiveSettings settings, InstantSource clock, CountDownLatch stopped) {
+    /** Only the clean-up's thread uses these. */
+    private final ClockWatch watch;
+
+    private ClockWatch.@Nullable Reading cleaned;
+
+    Housekeeper(
+            Committer committer,
+            ArchiveSettings settings,
+            InstantSource clock,
+            Stopping stopping,
+            BooleanSupplier commitsFail) {
         this.committer = committer;
         this.settings = settings;
         this.clock = clock;
-        this.stopped = stopped;
+        this.stopping = stopping;
+        this.commitsFail = commitsFail;
+        this.watch = new ClockWatch(clock, System::nanoTime);
     }
 
     /** Returns the pause before its next run. */
@@ -38,8 +58,11 @@ final class Housekeeper {
         Duration run() throws IOException;
     }
 
-    /** Call after the first commit. */
-    void start() {
+    /** Starts as soon as the archive is known to be this server's, even if it takes no commit: it may be full. */
+    void startIfDue() {
+        if (committer.confirmed() == null || started.getAndSet(true)) {
+            return;
+        }
         start("clean-up", this::clean);
         if (settings.verifyBytesPerSecond() > 0) {
             start("verification", this::verify);
@@ -49,13 +72,13 @@ final class Housekeeper {
     private void start(String name, Chore chore) {
         Thread.ofPlatform().daemon().name("archive-" + name).start(() -> {
             Duration pause = Duration.ZERO;
-            while (!Deadline.in(pause).await(stopped)) {
+            while (!stopping.await(Stage.WAITS_ENDED, Deadline.in(pause))) {
                 try {
                     pause = chore.run();
                     failures.remove(name);
                 } catch (IOException | RuntimeException | Error e) {
                     pause = RETRY_AFTER.compareTo(settings.verifyEvery()) < 0 ? RETRY_AFTER : settings.verifyEvery();
-                    if (stopped.getCount() > 0) {
+                    if (!stopping.reached(Stage.WAITS_ENDED)) {
                         failures.put(name, "The " + name + " of the archive failed. " + e.getMessage());
                         LOG.warn(
                                 "The {} of the archive failed; next attempt in {} s: {}",
@@ -69,11 +92,23 @@ final class Housekeeper {
     }
 
     private Duration clean() throws IOException {
-        long deleted = committer.clean(new Pace(0, stopped));
-        if (deleted > 0) {
-            LOG.info("Archive cleaned up: deleted_objects={}", deleted);
+        ClockWatch.Reading time = watch.read();
+        Duration every = commitsFail.getAsBoolean() ? RETRY_AFTER : Cleaner.grace(settings.keep());
+        if (cleaned != null
+                && cleaned.steadySince().equals(time.steadySince())
+                && cleaned.now().plus(every).isAfter(time.now())) {
+            return LOOK_EVERY;
         }
-        return CLEAN_EVERY;
+        Cleaner.Result result = committer.clean(stopping.pace(0, Stage.WAITS_ENDED), time.now(), time.steadySince());
+        cleaned = time;
+        if (result.deletedObjects() > 0) {
+            LOG.info("Archive cleaned up: deleted_objects={}", result.deletedObjects());
+        }
+        result.problems().stream()
+                .filter(problem -> !clockProblems.contains(problem))
+                .forEach(problem -> LOG.warn("{}", problem));
+        clockProblems = result.problems();
+        return LOOK_EVERY;
     }
 
     private Duration verify() throws IOException {
@@ -82,12 +117,12 @@ final class Housekeeper {
             return left;
         }
         // What was found damaged is replaced first, and then everything is read again.
-        boolean intact =
-                committer.damagedObjects() == 0 && committer.verify(new Pace(settings.verifyBytesPerSecond(), stopped));
+        boolean intact = committer.damagedObjects() == 0
+                && committer.verify(stopping.pace(settings.verifyBytesPerSecond(), Stage.WAITS_ENDED));
         return intact ? settings.verifyEvery() : settings.interval();
     }
 
-    Collection<String> problems() {
-        return failures.values();
+    List<String> problems() {
+        return Stream.concat(failures.values().stream(), clockProblems.stream()).toList();
     }
 }

@@ -7,8 +7,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.common.reflect.Reflection;
 import io.keptlog.archive.commit.Source;
 import io.keptlog.archive.format.ArchiveMarker;
+import io.keptlog.archive.format.Commits;
 import io.keptlog.archive.store.ArchiveUrl;
 import io.keptlog.archive.store.ObjectStore;
+import io.keptlog.domain.ArchiveStatus;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogChange;
@@ -23,9 +25,12 @@ import java.io.InterruptedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -99,6 +104,73 @@ class ArchiverTest {
                 assertThat(archiver.await(spec.ref(), 99, last - 1, last, Deadline.in(PATIENCE)))
                         .isTrue();
             }
+        }
+    }
+
+    /** Eight commits, six hours apart. */
+    private static void fill(Machine machine) throws IOException {
+        assertThat(ArchiveMarker.init(machine.store)).isTrue();
+        machine.create();
+        for (int round = 0; round < 8; round++) {
+            machine.pass(Duration.ofHours(6));
+            machine.append(0, 1);
+            machine.commit();
+        }
+        machine.restart();
+    }
+
+    @Test
+    void aShorterKeepFreesAnArchiveThatTakesNoMoreWrites(@TempDir Path directory) throws IOException {
+        var url = new ArchiveUrl.Directory(directory);
+        try (ObjectStore store = url.open();
+                var machine = new Machine(store)) {
+            fill(machine);
+            Files.delete(directory.resolve("tmp"));
+            machine.append(0, 1);
+            var settings =
+                    new ArchiveSettings(url, Duration.ofMillis(50), Duration.ofHours(1), 0, 0, Machine.KEEP, false);
+            try (var archiver = new Archiver(settings, machine.source(), machine.node.store, 1 << 30, machine.clock)) {
+                archiver.start();
+                Await.until(
+                        "it is cleaned up",
+                        PATIENCE,
+                        () -> new Commits(store).span().oldest() == 6);
+                assertThat(archiver.status().isStuck()).isTrue();
+
+                Files.createDirectory(directory.resolve("tmp"));
+                Await.until("it commits", PATIENCE, () -> archiver.status().state() == ArchiveStatus.State.RUNNING);
+                assertThat(Machine.restored(store)).isEqualTo(Machine.Contents.of(machine.node));
+            }
+        }
+    }
+
+    @Test
+    void aStartUnderAClockThatIsAheadKeepsTheHistoryAndSaysSo(@TempDir Path directory) throws IOException {
+        var url = new ArchiveUrl.Directory(directory);
+        try (ObjectStore store = url.open();
+                var machine = new Machine(store)) {
+            fill(machine);
+            machine.pass(Duration.ofDays(365));
+            var settings = new ArchiveSettings(url, Duration.ofHours(1), Machine.KEEP, 0, 0, Machine.KEEP, false);
+            try (var archiver = new Archiver(settings, machine.source(), machine.node.store, 1 << 30, machine.clock)) {
+                archiver.start();
+                Await.until("the jump is shown", PATIENCE, () -> archiver.status().problems().stream()
+                        .anyMatch(problem -> problem.contains("clock has jumped")));
+                assertThat(new Commits(store).span().oldest()).isOne();
+            }
+        }
+    }
+
+    @Test
+    void aJumpOfTheClockIsToldFromTimeThatPasses() {
+        var now = new AtomicReference<>(Instant.EPOCH);
+        var nanos = new AtomicLong();
+        var watch = new ClockWatch(now::get, nanos::get);
+        for (int seconds : new int[] {30, -30, 600, -600}) {
+            Instant before = watch.read().steadySince();
+            nanos.addAndGet(Duration.ofDays(9).toNanos());
+            now.set(now.get().plus(Duration.ofDays(9)).plusSeconds(seconds));
+            assertThat(watch.read().steadySince()).isEqualTo(Math.abs(seconds) < 60 ? before : now.get());
         }
     }
 

@@ -4,6 +4,7 @@ package io.keptlog.archive.format;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.keptlog.archive.store.ObjectStore;
+import io.keptlog.storage.frame.ZstdLibrary;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -52,7 +53,9 @@ public record ArchiveMarker(String id) {
         return true;
     }
 
+    /** All work on an archive begins here, so this also fails if this machine cannot decompress one. */
     public static ArchiveMarker read(ObjectStore store) throws IOException {
+        ZstdLibrary.require();
         return new ArchiveMarker(lines(store).group(2));
     }
 

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.archive.store;
 
+import io.keptlog.archive.store.TimedCalls.Progress;
 import io.keptlog.storage.file.DurableFiles;
 import io.keptlog.storage.file.FileLayer;
 import java.io.EOFException;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
@@ -19,6 +22,7 @@ import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -37,33 +41,67 @@ final class DirectoryStore implements ObjectStore {
     private static final Duration ABANDONED_AFTER = Duration.ofDays(1);
 
     private final Path root;
+    private final TimedCalls calls;
+    private final Naming hardLink;
     private final FileLayer files = FileLayer.system();
     private final AtomicBoolean swept = new AtomicBoolean();
+    private volatile boolean hasLinks;
+
+    /** Gives a temporary file the name of an object. */
+    interface Naming {
+        void name(Path temporary, Path target) throws IOException;
+    }
 
     DirectoryStore(Path root) {
+        this(root, TimedCalls.SILENCE, (from, to) -> Files.createLink(to, from));
+    }
+
+    DirectoryStore(Path root, Duration silence, Naming hardLink) {
         this.root = root;
+        this.calls = TimedCalls.toFiles(silence);
+        this.hardLink = hardLink;
     }
 
     @Override
     public void prepare(List<String> prefixes) throws IOException {
-        try {
+        run("create its directories", progress -> {
             DurableFiles.createDirectories(files, root.resolve(TEMPORARY));
             for (String prefix : prefixes) {
                 DurableFiles.createDirectories(files, root.resolve(prefix));
             }
-        } catch (IOException e) {
-            throw failed("create its directories", e);
-        }
+        });
     }
 
     @Override
     public byte @Nullable [] get(String key) throws IOException {
-        try (FileChannel file = FileChannel.open(root.resolve(key))) {
+        Optional<byte[]> content = call("read " + key, progress -> {
+            try {
+                return Optional.of(read(root.resolve(key), progress));
+            } catch (NoSuchFileException e) {
+                return Optional.empty();
+            } catch (AccessDeniedException | InterruptedIOException e) {
+                throw e;
+            } catch (IOException e) {
+                // Not Files.exists, which also fails for a damaged inode.
+                var listed = new AtomicBoolean();
+                visit(key.substring(0, key.lastIndexOf('/') + 1), progress, other -> {
+                    listed.set(other.equals(key));
+                    return !listed.get();
+                });
+                throw listed.get() ? new UnreadableObjectException(key, reason(e), e) : e;
+            }
+        });
+        return content.orElse(null);
+    }
+
+    private static byte[] read(Path path, Progress progress) throws IOException {
+        try (FileChannel file = FileChannel.open(path)) {
             if (file.size() > OBJECT_MAX_BYTES) {
                 throw new IOException("it is larger than any object of an archive");
             }
             byte[] content = new byte[(int) file.size()];
             for (int at = 0; at < content.length; ) {
+                progress.made();
                 int count = file.read(ByteBuffer.wrap(content, at, Math.min(STEP_BYTES, content.length - at)));
                 if (count < 0) {
                     throw new EOFException("it became shorter while it was read");
@@ -71,48 +109,56 @@ final class DirectoryStore implements ObjectStore {
                 at += count;
             }
             return content;
-        } catch (NoSuchFileException e) {
-            return null;
-        } catch (IOException e) {
-            throw failed("read " + key, e);
         }
     }
 
     @Override
     public void put(String key, ByteBuffer content) throws IOException {
-        write(key, content, (from, to) -> Files.move(from, to, StandardCopyOption.ATOMIC_MOVE));
+        write(key, content.duplicate(), (from, to) -> Files.move(from, to, StandardCopyOption.ATOMIC_MOVE));
     }
 
     @Override
     public boolean create(String key, byte[] content) throws IOException {
-        return write(key, ByteBuffer.wrap(content), DirectoryStore::link);
+        return write(key, ByteBuffer.wrap(content), (from, to) -> {
+            if (!hasLinks) {
+                requireLinks(from);
+                hasLinks = true;
+            }
+            hardLink.name(from, to);
+        });
     }
 
-    private static void link(Path from, Path to) throws IOException {
+    /**
+     * Tries a name that is free: for one that is taken, Linux says so before it asks the file system. File systems refuse with many different
+     * errors, so they are told from a passing failure by an ordinary file, which can be created between two tries.
+     */
+    private void requireLinks(Path file) throws IOException {
+        Path trial = file.resolveSibling(file.getFileName() + ".link");
         try {
-            Files.createLink(to, from);
-        } catch (UnsupportedOperationException e) {
-            throw new ConditionRefusedException(e);
-        } catch (FileSystemException e) {
-            // EPERM and EOPNOTSUPP: the file system has no hard links.
-            throw String.valueOf(e.getReason()).matches(".*not (permitted|supported).*")
-                    ? new ConditionRefusedException(e)
-                    : e;
+            try {
+                hardLink.name(file, trial);
+            } catch (FileSystemException | UnsupportedOperationException first) {
+                Files.delete(Files.createFile(trial));
+                try {
+                    hardLink.name(file, trial);
+                } catch (FileSystemException | UnsupportedOperationException e) {
+                    throw new ConditionRefusedException(e);
+                }
+            }
+        } finally {
+            Files.deleteIfExists(trial);
         }
-    }
-
-    private interface Naming {
-        void name(Path temporary, Path target) throws IOException;
     }
 
     /** @return false when the name is taken */
     private boolean write(String key, ByteBuffer content, Naming naming) throws IOException {
         Path target = root.resolve(key);
-        try {
+        return call("write " + key, progress -> {
             sweep();
             Path temporary = Files.createTempFile(root.resolve(TEMPORARY), "", "");
             try {
-                fill(temporary, content);
+                fill(temporary, content, progress);
+                progress.made();
                 naming.name(temporary, target);
                 return true;
             } catch (FileAlreadyExistsException e) {
@@ -122,18 +168,16 @@ final class DirectoryStore implements ObjectStore {
                 // Also for a name that is taken: an earlier try may have ended before this sync.
                 files.syncDirectory(Objects.requireNonNull(target.getParent()));
             }
-        } catch (ConditionRefusedException e) {
-            throw e;
-        } catch (IOException e) {
-            throw failed("write " + key, e);
-        }
+        });
     }
 
-    private static void fill(Path path, ByteBuffer content) throws IOException {
+    private static void fill(Path path, ByteBuffer content, Progress progress) throws IOException {
         try (FileChannel file = FileChannel.open(path, StandardOpenOption.WRITE)) {
             for (int at = content.position(); at < content.limit(); ) {
+                progress.made();
                 at += file.write(content.slice(at, Math.min(STEP_BYTES, content.limit() - at)));
             }
+            progress.beforeStepOf(content.remaining());
             file.force(false);
         }
     }
@@ -153,29 +197,29 @@ final class DirectoryStore implements ObjectStore {
 
     @Override
     public void delete(String key) throws IOException {
-        try {
-            Files.deleteIfExists(root.resolve(key));
-        } catch (IOException e) {
-            throw failed("delete " + key, e);
-        }
+        run("delete " + key, progress -> Files.deleteIfExists(root.resolve(key)));
     }
 
     @Override
     public void list(String prefix, Predicate<String> visitor) throws IOException {
+        run("list " + prefix, progress -> visit(prefix, progress, visitor));
+    }
+
+    private void visit(String prefix, Progress progress, Predicate<String> visitor) throws IOException {
         try (DirectoryStream<Path> entries = Files.newDirectoryStream(root.resolve(prefix))) {
             for (Path entry : entries) {
                 String key = prefix + entry.getFileName();
                 boolean nothing = prefix.isEmpty() && (key.equals("lost+found") || isEmptyDirectory(entry));
-                if (!nothing && !visitor.test(key)) {
+                if (!nothing && !progress.visit(visitor, key)) {
                     return;
                 }
             }
         } catch (NoSuchFileException e) {
             if (!prefix.isEmpty()) {
-                throw failed("list " + prefix, e);
+                throw e;
             }
-        } catch (IOException e) {
-            throw failed("list " + prefix, e);
+        } catch (DirectoryIteratorException e) {
+            throw Objects.requireNonNull(e.getCause());
         }
     }
 
@@ -191,20 +235,36 @@ final class DirectoryStore implements ObjectStore {
     /** Sees file systems, and several mounts of one device. Two partitions of one disk look like two devices. */
     @Override
     public boolean sharesDeviceWith(Path directory) throws IOException {
-        var own = Files.getFileStore(root);
-        var other = Files.getFileStore(directory);
-        return own.equals(other)
-                || (own.name().startsWith("/dev/") && own.name().equals(other.name()));
+        return call("find its device", progress -> {
+            var own = Files.getFileStore(root);
+            var other = Files.getFileStore(directory);
+            return own.equals(other)
+                    || (own.name().startsWith("/dev/") && own.name().equals(other.name()));
+        });
     }
 
-    private IOException failed(String what, IOException e) {
-        String reason =
-                switch (e) {
-                    case AccessDeniedException ignored -> "this user has no permission";
-                    case NoSuchFileException ignored -> "its directory is missing; is the file system mounted?";
-                    case FileSystemException system -> String.valueOf(system.getReason());
-                    default -> String.valueOf(e.getMessage()).replace(root.toString(), "");
-                };
-        return new IOException("The archive cannot " + what + ": " + reason, e);
+    private void run(String what, TimedCalls.Action action) throws IOException {
+        boolean unused = call(what, action.asCall());
+    }
+
+    private <T> T call(String what, TimedCalls.Call<T> call) throws IOException {
+        return calls.call(what, progress -> {
+            try {
+                return call.run(progress);
+            } catch (ConditionRefusedException | UnreadableObjectException e) {
+                throw e;
+            } catch (IOException e) {
+                throw new IOException("The archive cannot " + what + ": " + reason(e), e);
+            }
+        });
+    }
+
+    private String reason(IOException e) {
+        return switch (e) {
+            case AccessDeniedException ignored -> "this user has no permission";
+            case NoSuchFileException ignored -> "its directory is missing; is the file system mounted?";
+            case FileSystemException system -> String.valueOf(system.getReason());
+            default -> String.valueOf(e.getMessage()).replace(root.toString(), "");
+        };
     }
 }

@@ -3,25 +3,30 @@ package io.keptlog.archive.store;
 
 import com.google.common.base.Throwables;
 import com.google.common.io.ByteStreams;
+import io.keptlog.archive.store.TimedCalls.Progress;
+import io.keptlog.domain.Deadline;
 import java.io.ByteArrayInputStream;
+import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Base64;
-import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import javax.xml.stream.XMLStreamException;
 import org.apache.commons.codec.digest.DigestUtils;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import software.amazon.awssdk.awscore.retry.AwsRetryStrategy;
 import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
 import software.amazon.awssdk.core.checksums.ResponseChecksumValidation;
 import software.amazon.awssdk.core.exception.RetryableException;
 import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.core.sync.RequestBody;
-import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
 import software.amazon.awssdk.regions.Region;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.S3ClientBuilder;
@@ -36,33 +41,41 @@ import software.amazon.awssdk.services.s3.model.S3Object;
  * instead of the SDK's newer checksums, and no chunked encoding.
  */
 final class S3Store implements ObjectStore {
-    private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(5);
-    private static final Duration SILENCE_TIMEOUT = Duration.ofSeconds(30);
+    private static final Logger LOG = LoggerFactory.getLogger(S3Store.class);
+
     private static final Duration TRY_TIMEOUT = Duration.ofMinutes(10);
     private static final int TRIES = 4;
     private static final int PARALLELISM = 8;
 
-    /** An upload that is slower than this counts as stuck. */
-    private static final int SLOWEST_BYTES_PER_SECOND = 32 << 10;
+    /** The other write may take this long. */
+    private static final Duration CONFLICT_WAIT = Duration.ofSeconds(30);
 
+    private static final Duration CONFLICT_PAUSE = Duration.ofMillis(250);
+
+    private static final int CONFLICT = 409;
     private static final int PRECONDITION_FAILED = 412;
     private static final int NOT_IMPLEMENTED = 501;
 
     private final S3Client client;
     private final String bucket;
     private final String root;
+    private final TimedCalls calls;
+    private final AtomicBoolean warnedOfVersions = new AtomicBoolean();
 
-    private S3Store(S3Client client, ArchiveUrl.Bucket url) {
+    private S3Store(S3Client client, ArchiveUrl.Bucket url, Duration silence) {
         this.client = client;
         this.bucket = url.name();
         this.root = url.prefix();
+        this.calls = TimedCalls.toSockets(silence);
     }
 
     static ObjectStore open(ArchiveUrl.Bucket url) throws IOException {
+        return open(url, TimedCalls.SILENCE);
+    }
+
+    static ObjectStore open(ArchiveUrl.Bucket url, Duration silence) throws IOException {
+        S3Connections.install();
         S3ClientBuilder builder = S3Client.builder()
-                .httpClientBuilder(UrlConnectionHttpClient.builder()
-                        .connectionTimeout(CONNECT_TIMEOUT)
-                        .socketTimeout(SILENCE_TIMEOUT))
                 .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
                 .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED)
                 .forcePathStyle(url.pathStyle())
@@ -83,23 +96,60 @@ final class S3Store implements ObjectStore {
             builder.endpointOverride(url.endpoint());
         }
         try {
-            return new S3Store(builder.build(), url);
+            return new S3Store(builder.build(), url, silence);
         } catch (SdkException e) {
-            throw failed("be opened", e);
+            throw S3Failures.failed("be opened", e);
         }
     }
 
     @Override
     public byte @Nullable [] get(String key) throws IOException {
+        Optional<byte[]> content = call("read " + key, progress -> {
+            try {
+                return Optional.of(client.getObject(
+                        get -> get.bucket(bucket).key(root + key),
+                        (response, body) -> read(response.contentLength(), watched(body, progress))));
+            } catch (NoSuchKeyException e) {
+                return Optional.empty();
+            } catch (S3Exception e) {
+                if (S3Failures.code(e).equals("InvalidObjectState")) {
+                    throw new UnreadableObjectException(
+                            key,
+                            "it is in cold storage, from which the store can bring it back; " + S3Failures.reason(e),
+                            e);
+                }
+                if (S3Failures.code(e).equals("AccessDenied") && isUnlisted(key, e)) {
+                    return Optional.empty();
+                }
+                throw e;
+            }
+        });
+        return content.orElse(null);
+    }
+
+    /** Ceph denies access to a key that it does not have, if the right to list is limited to a prefix. */
+    private boolean isUnlisted(String key, S3Exception denial) {
         try {
-            return client.getObject(
-                    get -> get.bucket(bucket).key(root + key),
-                    (response, body) -> read(response.contentLength(), body));
-        } catch (NoSuchKeyException e) {
-            return null;
+            return client
+                    .listObjectsV2(
+                            list -> list.bucket(bucket).prefix(root + key).maxKeys(1))
+                    .contents()
+                    .stream()
+                    .noneMatch(object -> object.key().equals(root + key));
         } catch (SdkException e) {
-            throw failed("read " + key, e);
+            denial.addSuppressed(e);
+            return false;
         }
+    }
+
+    private static InputStream watched(InputStream body, Progress progress) {
+        return new FilterInputStream(body) {
+            @Override
+            public int read(byte[] into, int at, int length) throws IOException {
+                progress.made();
+                return in.read(into, at, length);
+            }
+        };
     }
 
     /** An answer that ends early: a listing, or a 404, which then does not say whether the key or the whole bucket is missing. */
@@ -128,53 +178,74 @@ final class S3Store implements ObjectStore {
 
     @Override
     public void put(String key, ByteBuffer content) throws IOException {
-        try {
-            send(PutObjectRequest.builder(), key, content);
-        } catch (SdkException | UncheckedIOException e) {
-            throw failed("write " + key, e);
-        }
+        ByteBuffer bytes = content.duplicate();
+        PutObjectRequest request = putRequest(key, bytes).build();
+        run("write " + key, progress -> send(request, bytes, progress));
     }
 
     @Override
     public boolean create(String key, byte[] content) throws IOException {
-        try {
-            send(PutObjectRequest.builder().ifNoneMatch("*"), key, ByteBuffer.wrap(content));
-            return true;
-        } catch (SdkException | UncheckedIOException e) {
-            int status = e instanceof S3Exception answer ? answer.statusCode() : 0;
-            if (status == PRECONDITION_FAILED) {
-                return false;
+        ByteBuffer bytes = ByteBuffer.wrap(content);
+        PutObjectRequest request = putRequest(key, bytes).ifNoneMatch("*").build();
+        return call("write " + key, progress -> {
+            Deadline conflicts = Deadline.in(CONFLICT_WAIT);
+            while (true) {
+                try {
+                    send(request, bytes, progress);
+                    return true;
+                } catch (S3Exception e) {
+                    if (e.statusCode() == PRECONDITION_FAILED) {
+                        return false;
+                    }
+                    if (e.statusCode() == NOT_IMPLEMENTED) {
+                        throw new ConditionRefusedException(e);
+                    }
+                    if (e.statusCode() != CONFLICT || conflicts.passed()) {
+                        throw e;
+                    }
+                }
+                // Another request for this key is under way, and may yet fail.
+                Deadline.in(CONFLICT_PAUSE).parkUntil(() -> false);
             }
-            throw status == NOT_IMPLEMENTED ? new ConditionRefusedException(e) : failed("write " + key, e);
-        }
+        });
     }
 
-    private void send(PutObjectRequest.Builder request, String key, ByteBuffer content) {
+    private PutObjectRequest.Builder putRequest(String key, ByteBuffer content) {
         var md5 = DigestUtils.getMd5Digest();
         md5.update(content.duplicate());
-        request.bucket(bucket)
+        return PutObjectRequest.builder()
+                .bucket(bucket)
                 .key(root + key)
                 .contentMD5(Base64.getEncoder().encodeToString(md5.digest()))
-                .overrideConfiguration(one -> one.apiCallAttemptTimeout(
-                        SILENCE_TIMEOUT.plusSeconds(content.remaining() / SLOWEST_BYTES_PER_SECOND)));
+                .overrideConfiguration(one -> one.apiCallAttemptTimeout(S3Connections.ANSWER_TIMEOUT.plusSeconds(
+                        content.remaining() / TimedCalls.SLOWEST_BYTES_PER_SECOND)));
+    }
+
+    private void send(PutObjectRequest request, ByteBuffer content, Progress progress) {
+        int start = content.arrayOffset() + content.position();
         client.putObject(
-                request.build(),
+                request,
                 RequestBody.fromContentProvider(
-                        () -> new ByteArrayInputStream(
-                                content.array(), content.arrayOffset() + content.position(), content.remaining()),
+                        () -> watched(new ByteArrayInputStream(content.array(), start, content.remaining()), progress),
                         content.remaining(),
                         "application/octet-stream"));
     }
 
     @Override
     public void delete(String key) throws IOException {
-        try {
-            client.deleteObject(delete -> delete.bucket(bucket).key(root + key));
-        } catch (NoSuchKeyException gone) {
-            // AWS answers 204 for a key that it does not have; some other stores answer 404.
-        } catch (SdkException e) {
-            throw failed("delete " + key, e);
-        }
+        run("delete " + key, progress -> {
+            try {
+                Boolean onlyHidden = client.deleteObject(
+                                delete -> delete.bucket(bucket).key(root + key))
+                        .deleteMarker();
+                if (Boolean.TRUE.equals(onlyHidden) && !warnedOfVersions.getAndSet(true)) {
+                    LOG.warn("The archive's bucket keeps versions, so deleted objects take space until a lifecycle rule"
+                            + " expires noncurrent versions (docs/stores.md).");
+                }
+            } catch (NoSuchKeyException gone) {
+                // AWS answers 204 for a key that it does not have; some other stores answer 404.
+            }
+        });
     }
 
     @Override
@@ -188,20 +259,19 @@ final class S3Store implements ObjectStore {
     }
 
     private void list(String prefix, @Nullable String startAfter, Predicate<String> visitor) throws IOException {
-        try {
+        run("list its objects", progress -> {
             for (ListObjectsV2Response page : client.listObjectsV2Paginator(
                     list -> list.bucket(bucket).prefix(root + prefix).startAfter(startAfter))) {
+                progress.made();
                 for (S3Object object : page.contents()) {
                     // Consoles create an object for each "folder".
                     if (!object.key().endsWith("/")
-                            && !visitor.test(object.key().substring(root.length()))) {
+                            && !progress.visit(visitor, object.key().substring(root.length()))) {
                         return;
                     }
                 }
             }
-        } catch (SdkException e) {
-            throw failed("list its objects", e);
-        }
+        });
     }
 
     @Override
@@ -214,19 +284,17 @@ final class S3Store implements ObjectStore {
         client.close();
     }
 
-    private static IOException failed(String what, RuntimeException e) {
-        String reason;
-        if (e instanceof S3Exception answer && answer.awsErrorDetails() != null) {
-            reason = "the store answered " + answer.statusCode() + " "
-                    + Objects.toString(answer.awsErrorDetails().errorCode(), "");
-        } else if (String.valueOf(e.getMessage()).startsWith("Unable to load credentials")) {
-            reason =
-                    "there are no credentials; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give the machine a role";
-        } else if (String.valueOf(e.getMessage()).startsWith("Unable to load region")) {
-            reason = "its region is unknown; set AWS_REGION, or add ?region=… to the URL";
-        } else {
-            reason = String.valueOf(e.getMessage());
-        }
-        return new IOException("The archive cannot " + what + ": " + reason.strip(), e);
+    private void run(String what, TimedCalls.Action action) throws IOException {
+        boolean unused = call(what, action.asCall());
+    }
+
+    private <T> T call(String what, TimedCalls.Call<T> call) throws IOException {
+        return calls.call(what, progress -> {
+            try {
+                return call.run(progress);
+            } catch (SdkException | UncheckedIOException e) {
+                throw S3Failures.failed(what, e);
+            }
+        });
     }
 }

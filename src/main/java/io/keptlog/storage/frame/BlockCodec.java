@@ -5,8 +5,8 @@ import com.github.luben.zstd.Zstd;
 import com.github.luben.zstd.ZstdCompressCtx;
 import com.github.luben.zstd.ZstdDecompressCtx;
 import com.github.luben.zstd.ZstdException;
-import com.github.luben.zstd.util.Native;
 import io.keptlog.domain.StoredCompression;
+import java.io.IOException;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.zip.DataFormatException;
@@ -96,13 +96,11 @@ sealed interface BlockCodec {
 
         private static @Nullable String load() {
             try {
-                Native.load();
+                ZstdLibrary.require();
                 return null;
-            } catch (LinkageError e) {
-                String problem = "The zstd library cannot be loaded. Start Java with -DZstdTempFolder=DIR, naming a"
-                        + " writable directory that is not mounted noexec.";
-                LOG.error("{} Until then, new batches are stored uncompressed.", problem, e);
-                return problem;
+            } catch (IOException e) {
+                LOG.error("{} Until then, new batches are stored uncompressed.", e.getMessage());
+                return String.valueOf(e.getMessage());
             }
         }
 

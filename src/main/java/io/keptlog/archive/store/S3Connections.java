@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.store;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.Authenticator;
+import java.net.HttpURLConnection;
+import java.net.PasswordAuthentication;
+import java.net.Proxy;
+import java.net.URI;
+import java.time.Duration;
+import java.util.Base64;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+import software.amazon.awssdk.core.SdkSystemSetting;
+import software.amazon.awssdk.http.SdkHttpClient;
+import software.amazon.awssdk.http.SdkHttpService;
+import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
+import software.amazon.awssdk.utils.AttributeMap;
+
+/** The connections to a bucket, and to the service that turns a role into credentials. Public because the SDK creates it by its name. */
+public final class S3Connections implements SdkHttpService {
+    static final Duration ANSWER_TIMEOUT = Duration.ofSeconds(30);
+    private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(5);
+
+    private final Proxies proxies = new Proxies(System.getenv());
+
+    /** By scheme. The JDK keeps a connection alive only for the same authenticator. */
+    private final Map<String, Authenticator> authenticators = new ConcurrentHashMap<>();
+
+    /** Makes every client of the SDK use this class, also those that the chain of credentials builds for itself. */
+    static void install() {
+        System.setProperty(SdkSystemSetting.SYNC_HTTP_SERVICE_IMPL.property(), S3Connections.class.getName());
+        // Otherwise Java never gives a proxy the password that the user has configured for it.
+        System.getProperties().putIfAbsent("jdk.http.auth.tunneling.disabledSchemes", "");
+    }
+
+    @Override
+    public SdkHttpClient.Builder<?> createHttpClientBuilder() {
+        return new Builder();
+    }
+
+    private final class Builder implements SdkHttpClient.Builder<Builder> {
+        @Override
+        public SdkHttpClient buildWithDefaults(AttributeMap defaults) {
+            return UrlConnectionHttpClient.create(S3Connections.this::connect);
+        }
+    }
+
+    private HttpURLConnection connect(URI target) {
+        try {
+            Proxies.Route route = proxies.routeTo(target);
+            var connection = (HttpURLConnection) target.toURL().openConnection(route.proxy());
+            connection.setConnectTimeout((int) CONNECT_TIMEOUT.toMillis());
+            connection.setReadTimeout((int) ANSWER_TIMEOUT.toMillis());
+            PasswordAuthentication login = route.login();
+            if (login != null && !route.proxy().equals(Proxy.NO_PROXY)) {
+                logIn(connection, target.getScheme(), login);
+            }
+            return connection;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e.getMessage(), e);
+        }
+    }
+
+    /** Through a tunnel, a header would reach the store instead of the proxy. Without one, an upload cannot be repeated after a challenge. */
+    private void logIn(HttpURLConnection connection, String scheme, PasswordAuthentication login) {
+        if (scheme.equalsIgnoreCase("http")) {
+            byte[] pair = (login.getUserName() + ":" + new String(login.getPassword())).getBytes(UTF_8);
+            connection.setRequestProperty(
+                    "Proxy-Authorization", "Basic " + Base64.getEncoder().encodeToString(pair));
+            return;
+        }
+        connection.setAuthenticator(authenticators.computeIfAbsent(scheme, unused -> new Authenticator() {
+            @Override
+            protected @Nullable PasswordAuthentication getPasswordAuthentication() {
+                return getRequestorType() == RequestorType.PROXY
+                        ? new PasswordAuthentication(login.getUserName(), login.getPassword())
+                        : null;
+            }
+        }));
+    }
+}
