@@ -9,6 +9,7 @@ import io.keptlog.archive.commit.Throttle;
 import io.keptlog.archive.format.Commit;
 import io.keptlog.archive.format.Commits;
 import io.keptlog.archive.restore.Restore;
+import io.keptlog.archive.restore.RestoreRequest;
 import io.keptlog.storage.file.SimulatedFiles;
 import java.io.IOException;
 import java.time.Duration;
@@ -101,6 +102,20 @@ class WrongClockTest {
 
         assertThatThrownBy(() -> restoredCommit(second)).hasMessageContainingAll("commit 2 ", "commit 7 ");
         assertThat(restoredCommit(machine.now.get().minusSeconds(1))).isEqualTo(8);
+    }
+
+    @Test
+    void aCommitIsChosenByItsNumberWhateverItsDate() throws IOException {
+        work(1, Duration.ZERO);
+        work(1, YEAR.multipliedBy(100));
+        Machine.Contents second = Machine.Contents.of(machine.node);
+        work(1, YEAR.multipliedBy(-100));
+
+        assertThat(Machine.restored(store, new RestoreRequest(Machine.DATA, null, 2L, null, false, false)))
+                .isEqualTo(second);
+        assertThatThrownBy(
+                        () -> Machine.restored(store, new RestoreRequest(Machine.DATA, null, 4L, null, false, false)))
+                .hasMessage("The archive has no commit 4, only 1 to 3.");
     }
 
     @Test

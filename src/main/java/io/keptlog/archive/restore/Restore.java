@@ -123,7 +123,7 @@ public final class Restore {
         }
         if (!plan.archive().equals(marker.id()) || !plan.choice().equals(request.choice())) {
             throw new IOException(directory.root()
-                    + " has an unfinished restore from another archive, or with another --until, --topic or --take-over."
+                    + " has an unfinished restore from another archive, or with another --until, --commit, --topic or --take-over."
                     + " Repeat that command, or empty the directory.");
         }
         Commits.Stored stored = commits.readIfIntact(plan.commit());
@@ -137,7 +137,7 @@ public final class Restore {
 
     private Chosen choose(RestoreDirectory directory, ArchiveMarker marker) throws IOException {
         var follower = new Follower(store, marker, directory.followed());
-        Commits.Span span = request.until() == null ? follower.span() : commits.span();
+        Commits.Span span = request.wantsNewest() ? follower.span() : commits.span();
         String lostCommits = follower.lostCommits(span);
         if (lostCommits != null && !request.acceptLoss()) {
             throw new LossException(lostCommits + " With --accept-loss, the restore goes back to the archive's end.");
@@ -175,7 +175,7 @@ public final class Restore {
         if (span.newest() == 0) {
             throw new IOException("The archive has no commit yet: no first upload has been completed.");
         }
-        long number = request.until() == null ? span.newest() : lastUpTo(span, request.until());
+        long number = requested(span);
         try {
             return follower.state(number);
         } catch (DamagedArchiveException e) {
@@ -190,6 +190,18 @@ public final class Restore {
             missing.add(e.getMessage() + " The restore went back to the last intact commit before it.");
             return earlier;
         }
+    }
+
+    private long requested(Commits.Span span) throws IOException {
+        Long commit = request.commit();
+        if (commit == null) {
+            return request.until() == null ? span.newest() : lastUpTo(span, request.until());
+        }
+        if (commit < span.oldest() || commit > span.newest()) {
+            throw new IOException(
+                    "The archive has no commit " + commit + ", only " + span.oldest() + " to " + span.newest() + ".");
+        }
+        return commit;
     }
 
     private long lastUpTo(Commits.Span span, Instant until) throws IOException {
@@ -252,7 +264,7 @@ public final class Restore {
         try (var download = new Download(store, files, directory.work(), listener)) {
             download.aimAt(logs, chosen.state.header().lineage());
             boolean outdated = fetch(download, chosen.state);
-            if (outdated && mayBeginAgain && request.until() == null && !request.takeOver()) {
+            if (outdated && mayBeginAgain && request.wantsNewest() && !request.takeOver()) {
                 return false;
             }
             broken = download.broken().stream().map(log -> log.log().ref()).toList();

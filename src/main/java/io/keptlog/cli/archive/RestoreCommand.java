@@ -60,6 +60,12 @@ public final class RestoreCommand implements Callable<Integer> {
     private @Nullable Instant until;
 
     @Option(
+            names = "--commit",
+            paramLabel = "NUMBER",
+            description = "The moment with this number in 'keptlog archive list', whatever its time.")
+    private @Nullable Long commit;
+
+    @Option(
             names = "--topic",
             arity = "2",
             paramLabel = "STREAM TOPIC",
@@ -168,7 +174,7 @@ public final class RestoreCommand implements Callable<Integer> {
                     ? null
                     : new RestoreRequest.Topic(
                             Identifier.parse(topic.get(0), "STREAM"), Identifier.parse(topic.get(1), "TOPIC"));
-            return new RestoreRequest(dataDir, until, only, acceptLoss, takeOver);
+            return new RestoreRequest(dataDir, until, commit, only, acceptLoss, takeOver);
         } catch (IllegalArgumentException | KeptlogException e) {
             throw new Misuse(String.valueOf(e.getMessage()));
         }
