@@ -4,6 +4,7 @@ package io.keptlog.cli;
 import io.keptlog.cli.admin.ExplainCommand;
 import io.keptlog.cli.admin.GroupCommand;
 import io.keptlog.cli.admin.HealthCommand;
+import io.keptlog.cli.admin.InboxCommand;
 import io.keptlog.cli.admin.ProfileCommand;
 import io.keptlog.cli.admin.RecoveryCommand;
 import io.keptlog.cli.admin.StreamCommand;
@@ -82,6 +83,7 @@ public final class Commands {
         COMMANDS.put("offset", OffsetCommand.class);
         COMMANDS.put("stream", StreamCommand.class);
         COMMANDS.put("topic", TopicCommand.class);
+        COMMANDS.put("inbox", InboxCommand.class);
         COMMANDS.put("explain", ExplainCommand.class);
         COMMANDS.put("user", UserCommand.class);
         COMMANDS.put("token", TokenCommand.class);

@@ -107,12 +107,8 @@ final class CompleteCommand implements Callable<Integer> {
             return switch (parameter.paramLabel()) {
                 case "STREAM" -> names("/streams", "name");
                 case "TOPIC" -> names(ServerClient.path("streams", parameters.getFirst(), "topics"), "name");
-                case "GROUP" -> parameters.size() < 2
-                        ? Stream.empty()
-                        : names(
-                                ServerClient.path(
-                                        "streams", parameters.get(0), "topics", parameters.get(1), "consumer-groups"),
-                                "name");
+                case "GROUP" -> namesInTopic(parameters, "consumer-groups");
+                case "INBOX" -> namesInTopic(parameters, "inboxes");
                 case "USER" -> names("/users", "username");
                 case "TOKEN" -> names("/personal-access-tokens", "name");
                 case "PROFILE" -> Profiles.load(System.getenv()).all().keySet().stream();
@@ -122,6 +118,12 @@ final class CompleteCommand implements Callable<Integer> {
             // A message would garble the line that is being typed.
             return Stream.empty();
         }
+    }
+
+    private Stream<String> namesInTopic(List<String> parameters, String list) throws IOException {
+        return parameters.size() < 2
+                ? Stream.empty()
+                : names(ServerClient.path("streams", parameters.get(0), "topics", parameters.get(1), list), "name");
     }
 
     private Stream<String> names(String path, String member) throws IOException {

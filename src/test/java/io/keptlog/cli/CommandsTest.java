@@ -236,6 +236,7 @@ class CommandsTest {
                         "topic",
                         "user",
                         "token",
+                        "inbox",
                         "recovery",
                         "profile",
                         "completion",
