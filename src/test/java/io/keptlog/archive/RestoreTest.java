@@ -20,7 +20,10 @@ import io.keptlog.domain.Identifier;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.InboxEntry;
 import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.service.FormatGate;
+import io.keptlog.service.inboxes.InboxService;
 import io.keptlog.storage.StoreNode;
 import io.keptlog.storage.TestBatches;
 import io.keptlog.storage.TestBatches.Read;
@@ -120,6 +123,22 @@ class RestoreTest {
                                         .size());
             });
         }
+    }
+
+    @Test
+    void anInboxKeepsItsUrl() throws IOException {
+        var settings = new InboxEntry.Settings(null, "/id", List.of(), null);
+        InboxService.Created created =
+                inboxes(machine).create(new Identifier.Name("s"), new Identifier.Name("t0"), "hook", 0, settings);
+        machine.commit();
+        Machine.restore(store, target, ALL);
+        try (var restored = new Machine(store, target)) {
+            assertThat(inboxes(restored).find(created.secret())).isEqualTo(created.inbox());
+        }
+    }
+
+    private static InboxService inboxes(Machine of) {
+        return new InboxService(of.node.catalog, new FormatGate(of.node.catalog), of.now::get);
     }
 
     @Test
