@@ -48,6 +48,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: objects of the archive were missing or damaged"
           description: "The server uploads them again. Look for a lifecycle rule or a failing disk, and run 'keptlog archive verify' (docs/backup.md, Watching it)."
+      # 15 days suit the default of keptlog.archive.verify-every. The gauge is 0 until the first pass has ended, which may take a day.
+      - alert: KeptlogArchiveNotVerified
+        expr: time() - keptlog_archive_verified_timestamp_seconds > 14 * 86400
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the archive has not been read back intact for too long"
+          description: "Nobody knows whether it can be restored. GET /durability says why the verification fails; if it is only slow, raise keptlog.archive.verify-rate (docs/stores.md, When an object cannot be read)."
       - alert: KeptlogNoSpace
         expr: increase(keptlog_no_space_total[5m]) > 0
         labels: {severity: critical}

@@ -73,6 +73,17 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples: [{labels: '{alertname="KeptlogArchiveDamaged", instance="broker-1"}', value: 1}]
+  - name: KeptlogArchiveNotVerified
+    interval: 1m
+    input_series:
+      # Time begins at 0, so the first was verified 14 days earlier.
+      - {series: 'keptlog_archive_verified_timestamp_seconds{job="keptlog", instance="broker-1"}', values: '-1209600x1500'}
+      - {series: 'keptlog_archive_verified_timestamp_seconds{job="keptlog", instance="broker-2"}', values: '-604800x1500'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 1490m
+        exp_samples: [{labels: '{alertname="KeptlogArchiveNotVerified", instance="broker-1"}', value: 1}]
   - name: KeptlogNoSpace
     interval: 1m
     input_series:
