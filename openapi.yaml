@@ -7137,6 +7137,12 @@ components:
           items:
             type: integer
             format: int64
+        claimed_messages:
+          type: array
+          description: Messages per second that workers got in claims.
+          items:
+            type: number
+            format: double
         interval_seconds:
           type: integer
           format: int32

@@ -5,6 +5,14 @@ import * as session from './session.js';
 
 const TIMEOUT_MILLIS = 30_000;
 const RENEW_BELOW_SECONDS = 900;
+/** How long a duplicate of this tab may take to pass on the token that it has renewed. */
+const DUPLICATE_MILLIS = 2_000;
+
+/** A renewal revokes the old token, so requests wait for it, and it does not begin while a change is under way. Never rejected. */
+let renewal = null;
+let changes = 0;
+/** Other requests are refused once the token is revoked, which may be before the logout has its answer. */
+let loggingOut = false;
 
 /** What the server refused or could not do: the members of its error body, and the status (0 = no answer). */
 export class ApiError extends Error {
@@ -24,12 +32,39 @@ export function path(parts, ...values) {
 
 /** The reply's status, headers and body; JSON is parsed without losing digits. */
 export async function call(method, at, {body, headers = {}, signal, as = 'json'} = {}) {
-  const response = await send(method, at, body, headers, signal);
-  const text = await read(response);
-  if (!response.ok) {
-    throw refused(response, text);
+  const own = session.current();
+  const change = method === 'GET' ? 0 : 1;
+  changes += change;
+  try {
+    for (;;) {
+      await renewal;
+      const token = own?.token;
+      const response = await send(method, at, token, {body, headers, signal});
+      const text = await read(response);
+      if (response.ok) {
+        return {status: response.status, headers: response.headers, data: as === 'text' || text === '' ? text : json.parse(text)};
+      }
+      const error = refused(response, text);
+      // A wrong current password is a 401 too, but says nothing about the token.
+      if (error.status !== 401 || error.code === 'invalid_credentials' || own === null || !(await wasRenewed(own, token))) {
+        throw error;
+      }
+    }
+  } finally {
+    changes -= change;
   }
-  return {status: response.status, headers: response.headers, data: as === 'text' || text === '' ? text : json.parse(text)};
+}
+
+/** For a token that the server has refused: whether the session has a newer one. If not, the session ends, unless another has begun since. */
+async function wasRenewed(own, token) {
+  await renewal;
+  if (own.token === token && !loggingOut && session.remainingSeconds() < RENEW_BELOW_SECONDS) {
+    await new Promise((resolve) => setTimeout(resolve, DUPLICATE_MILLIS));
+  }
+  if (session.current() === own && own.token === token && !loggingOut) {
+    session.end('Your session has expired. Log in again.');
+  }
+  return session.current() === own && own.token !== token;
 }
 
 export const get = async (at, options) => (await call('GET', at, options)).data;
@@ -37,8 +72,7 @@ export const post = async (at, body, options) => (await call('POST', at, {body, 
 export const put = async (at, body, options) => (await call('PUT', at, {body, ...options})).data;
 export const remove = async (at, options) => (await call('DELETE', at, options)).data;
 
-async function send(method, at, body, headers, signal) {
-  const own = session.current();
+async function send(method, at, token, {body, headers, signal}) {
   const limit = AbortSignal.timeout(TIMEOUT_MILLIS);
   try {
     // Relative to the page, so that a proxy may serve it below a prefix.
@@ -46,7 +80,7 @@ async function send(method, at, body, headers, signal) {
       method,
       headers: {
         Accept: 'application/json',
-        ...(own === null ? {} : {Authorization: `Bearer ${own.token}`}),
+        ...(token === undefined ? {} : {Authorization: `Bearer ${token}`}),
         ...(body === undefined ? {} : {'Content-Type': 'application/json'}),
         ...headers,
       },
@@ -78,9 +112,6 @@ function unanswered(cause, signal) {
   });
 }
 
-/** Other requests are refused once the token is revoked, which may be before the logout has its answer. */
-let loggingOut = false;
-
 function refused(response, text) {
   let body;
   try {
@@ -89,25 +120,27 @@ function refused(response, text) {
     body = {code: `http_${response.status}`, reason: response.statusText};
   }
   const retry = response.headers.get('Retry-After');
-  const error = new ApiError(response.status, retry === null ? body : {...body, retry_after_seconds: retry});
-  if (response.status === 401 && session.current() !== null && !loggingOut) {
-    session.end('Your session has expired. Log in again.');
-  }
-  return error;
+  return new ApiError(response.status, retry === null ? body : {...body, retry_after_seconds: retry});
+}
+
+/** The token of a reply, with its expiry by this machine's clock, which may differ from the server's. */
+function access({access_token: {token, expiry}}, headers) {
+  const aheadMillis = Date.now() - Date.parse(headers.get('Date'));
+  return {token, expiry: Number(expiry) + (aheadMillis || 0) / 1000};
 }
 
 /** Logs in with a name and password. */
 export async function logIn(username, password) {
-  const identity = await post('/users/login', {username, password});
-  session.begin(username, identity.access_token);
+  const {data, headers} = await call('POST', '/users/login', {body: {username, password}});
+  session.begin(username, access(data, headers));
 }
 
 /** Logs in with a personal access token. */
 export async function logInWithToken(token) {
-  const identity = await post('/personal-access-tokens/login', {token});
+  const {data, headers} = await call('POST', '/personal-access-tokens/login', {body: {token}});
   // The reply has only the ID, and asking for the name needs the session.
-  session.begin(`user ${identity.user_id}`, identity.access_token);
-  session.begin((await get('/users/me')).username, identity.access_token);
+  session.begin(`user ${data.user_id}`, access(data, headers));
+  session.update({username: (await get('/users/me')).username});
 }
 
 /** Revokes the token, then forgets it; it is forgotten in any case. */
@@ -124,10 +157,23 @@ export async function logOut() {
 }
 
 /** Asks for a new token when the one there is ends soon. Whoever works is not logged out in the middle of it. */
-export async function renew() {
+export function renew() {
   const own = session.current();
-  if (own !== null && session.remainingSeconds() < RENEW_BELOW_SECONDS) {
-    const identity = await post('/users/refresh-token', {token: own.token});
-    session.begin(own.username, identity.access_token);
+  if (own !== null && renewal === null && changes === 0 && session.remainingSeconds() < RENEW_BELOW_SECONDS) {
+    // After a failure, the next request finds out whether the old token still works, and the next call tries again.
+    renewal = exchangeToken(own)
+      .catch(() => {})
+      .finally(() => {
+        renewal = null;
+      });
+  }
+  return renewal;
+}
+
+async function exchangeToken(own) {
+  const response = await send('POST', '/users/refresh-token', own.token, {body: {token: own.token}});
+  const text = await read(response);
+  if (response.ok && session.current() === own) {
+    session.renewed(access(json.parse(text), response.headers));
   }
 }

@@ -51,8 +51,13 @@ export function bytes(value) {
 
 /** A size as the API writes it ("1.2 MB", in steps of 1000), in the units that are used everywhere here. */
 export function size(text) {
+  return bytes(bytesOf(text));
+}
+
+/** The number of bytes in such a size. */
+export function bytesOf(text) {
   const [number, unit] = text.split(' ');
-  return bytes(Number(number) * 1000 ** Math.max(0, DECIMAL_UNITS.indexOf(unit)));
+  return Number(number) * 1000 ** Math.max(0, DECIMAL_UNITS.indexOf(unit));
 }
 
 /** Bytes where the largest number means that there is no limit. */
@@ -91,6 +96,11 @@ export function duration(micros) {
   return days > 0 ? `${days} d ${hours} h` : hours > 0 ? `${hours} h ${minutes % 60} min` : `${minutes} min`;
 }
 
+/** Seconds as they are, or from two minutes on as a duration. */
+export function span(seconds) {
+  return seconds < 120 ? `${Math.round(seconds)} s` : duration(BigInt(Math.round(seconds)) * 1_000_000n);
+}
+
 export function rate(perSecond) {
   if (perSecond === null) {
     return '–';
@@ -111,6 +121,11 @@ export function time(micros) {
 
 export function isoTime(iso) {
   return iso.replace('T', ' ').replace(/(\.\d{3})\d*Z$/, '$1 UTC').replace(/Z$/, ' UTC');
+}
+
+/** Microseconds since the epoch in the form of RFC 3339. */
+export function rfc3339(micros) {
+  return time(micros).replace(' UTC', 'Z').replace(' ', 'T');
 }
 
 /** When something was created, to the second. */

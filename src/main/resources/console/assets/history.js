@@ -38,7 +38,7 @@ async function update(signal) {
     time,
     produced: reply.produced_messages[i],
     producedBytes: reply.produced_bytes[i],
-    polled: reply.polled_messages[i],
+    consumed: reply.polled_messages[i] + reply.claimed_messages[i],
     atRiskMessages: reply.at_risk_messages[i],
     atRiskBytes: reply.at_risk_bytes[i],
     persisted: latency(reply.persisted_ack, i),

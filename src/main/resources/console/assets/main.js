@@ -128,16 +128,16 @@ function showConsole({keepFocus = false} = {}) {
   );
   const pages = router(ROUTES, main);
   document.addEventListener('keptlog:page', mark);
-  const renewing = setInterval(() => {
-    if (!document.hidden) {
-      // When it fails, the next request says so.
-      api.renew().catch(() => {});
-    }
-  }, RENEW_EVERY_MILLIS);
+  const renew = () => !document.hidden && api.renew();
+  const renewing = setInterval(renew, RENEW_EVERY_MILLIS);
+  // After a pause, the token may not last until the next turn.
+  document.addEventListener('visibilitychange', renew);
+  renew();
   running = {
     stop() {
       pages.stop();
       clearInterval(renewing);
+      document.removeEventListener('visibilitychange', renew);
       document.removeEventListener('keptlog:page', mark);
     },
   };
@@ -163,5 +163,5 @@ session.whenEnded(showLogin);
 if (session.current() !== null && session.remainingSeconds() > 0) {
   showConsole({keepFocus: true});
 } else {
-  showLogin('');
+  session.end();
 }

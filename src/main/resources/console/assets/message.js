@@ -30,6 +30,7 @@ export function messageDetails(frame, message, content) {
       event.content_type !== undefined && ['Content type', h('span', {class: 'verbatim', data: {name: 'content-type'}}, event.content_type)],
       ['Message ID', h('span', {class: 'verbatim', data: {name: 'id'}}, String(header.id))],
       ['Appended', format.time(header.timestamp)],
+      event.deliver_at !== undefined && ['Groups get it from', h('span', {data: {name: 'deliver-at'}}, format.isoTime(event.deliver_at))],
       String(header.origin_timestamp) !== '0' && ['Sent', format.time(header.origin_timestamp)],
       ['Checksum', h('span', {class: 'verbatim'}, String(header.checksum))],
     ]),

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// Who is logged in. The token is kept for this tab alone and ends with it.
+// Who is logged in. The token is kept for this tab and its duplicates alone, and ends with them.
 
 const KEY = 'keptlog.session';
-let session = read();
+let session = null;
+let duplicates = null;
 let onEnd = () => {};
+adopt(read());
 
 function read() {
   try {
@@ -13,11 +15,31 @@ function read() {
   }
 }
 
+/** A duplicated tab has the same token, which a renewal in either tab revokes. Only those tabs know the name of the channel that passes on the new one. */
+function adopt(next) {
+  session = next;
+  duplicates?.close();
+  duplicates = next?.channel ? new BroadcastChannel(next.channel) : null;
+  duplicates?.addEventListener('message', ({data}) => update(data));
+}
+
+/** It stays the same object until the session ends, also when its token is renewed. */
 export const current = () => session;
 
-/** Remembers what a login answered. */
-export function begin(username, accessToken) {
-  session = {username, token: accessToken.token, expiry: Number(accessToken.expiry)};
+/** Remembers a login. The expiry is in seconds of this machine's clock. */
+export function begin(username, {token, expiry}) {
+  adopt({username, channel: crypto.getRandomValues(new Uint32Array(4)).join('-')});
+  update({token, expiry});
+}
+
+export function renewed(access) {
+  update(access);
+  duplicates?.postMessage(access);
+}
+
+/** Changes members of the session. */
+export function update(members) {
+  Object.assign(session, members);
   try {
     sessionStorage.setItem(KEY, JSON.stringify(session));
   } catch {
@@ -27,7 +49,7 @@ export function begin(username, accessToken) {
 
 /** Forgets the token. The reason is shown where the next login is asked for. */
 export function end(reason = '') {
-  session = null;
+  adopt(null);
   try {
     sessionStorage.removeItem(KEY);
   } catch {

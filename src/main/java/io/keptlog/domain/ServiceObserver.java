@@ -19,6 +19,9 @@ public interface ServiceObserver {
 
     default void polled(int messages) {}
 
+    /** A worker got these messages in a claim. */
+    default void claimed(int messages) {}
+
     /** A poll could not store its consumer's offset. */
     default void autoCommitFailed() {}
 

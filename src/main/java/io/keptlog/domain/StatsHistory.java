@@ -26,6 +26,7 @@ public final class StatsHistory {
             double producedMessages,
             double producedBytes,
             double polledMessages,
+            double claimedMessages,
             long atRiskMessages,
             long atRiskBytes,
             @Nullable Latency persisted,

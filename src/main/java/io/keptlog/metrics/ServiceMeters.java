@@ -28,6 +28,7 @@ public final class ServiceMeters implements ServiceObserver {
     private final Map<Durability, Produced> produced = new EnumMap<>(Durability.class);
     private final Produced dispatched;
     private final Counter polled;
+    private final Counter claimed;
     private final Counter autoCommitFailed;
     private final Map<Gap.Reason, Counter> segmentsDeleted = new EnumMap<>(Gap.Reason.class);
     private final Map<Gap.Reason, Counter> bytesDeleted = new EnumMap<>(Gap.Reason.class);
@@ -43,6 +44,7 @@ public final class ServiceMeters implements ServiceObserver {
         }
         dispatched = produced(UNACKNOWLEDGED);
         polled = counter("keptlog.polled.messages", null, "Messages returned by polls");
+        claimed = counter("keptlog.claimed.messages", null, "Messages handed out in claims");
         autoCommitFailed =
                 counter("keptlog.auto.commit.failed", null, "Polls that could not store their consumer's offset");
         for (Gap.Reason reason : new Gap.Reason[] {Gap.Reason.RETENTION, Gap.Reason.DELETION}) {
@@ -116,6 +118,11 @@ public final class ServiceMeters implements ServiceObserver {
     @Override
     public void polled(int messages) {
         polled.increment(messages);
+    }
+
+    @Override
+    public void claimed(int messages) {
+        claimed.increment(messages);
     }
 
     @Override

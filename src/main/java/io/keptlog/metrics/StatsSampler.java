@@ -24,6 +24,7 @@ public final class StatsSampler {
     private final Count produced = new Count("keptlog.produced.messages");
     private final Count producedBytes = new Count("keptlog.produced");
     private final Count polled = new Count("keptlog.polled.messages");
+    private final Count claimed = new Count("keptlog.claimed.messages");
     private final Latencies persisted;
     private final Latencies replicated;
     private final Latencies sync;
@@ -51,6 +52,7 @@ public final class StatsSampler {
                 produced.next() / seconds,
                 producedBytes.next() / seconds,
                 polled.next() / seconds,
+                claimed.next() / seconds,
                 gauge("keptlog.at.risk.messages"),
                 gauge("keptlog.at.risk"),
                 persisted.next(),

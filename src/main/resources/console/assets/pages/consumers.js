@@ -21,7 +21,7 @@ export async function consumersPage({params, signal, again}) {
   const content =
     consumers.length === 0
       ? groups.length === 0 && empty('No consumers yet', 'A consumer appears here once it stores its offset.')
-      : [h('p', {class: 'hint'}, more && 'There are more consumers than can be listed. ', OFFSET_POLICIES[policy]?.text ?? ''), consumers.map((c) => consumer(frame, c, consumers.length <= OPEN_MAX, again))];
+      : [h('p', {class: 'hint'}, more && 'There are more consumers than can be listed. ', OFFSET_POLICIES[policy]?.text ?? ''), consumers.map((c) => consumer(frame, c, consumers.length <= OPEN_MAX, groups, again))];
   return {title: `Consumers of ${frame.topic.name}`, node: topicFrame(frame, '/consumers', [groups.length > 0 && card('Groups', groupsTable(ofTopic)), content])};
 }
 
@@ -32,21 +32,23 @@ function lag(messages) {
   return String(messages) === '0' ? pill('up to date', 'good') : `${format.plural(messages, 'message')} behind`;
 }
 
-function consumer(frame, positions, open, again) {
+/** A group's lag is in the table of groups: its stored offsets don't tell which of the later messages it has finished. */
+function consumer(frame, positions, open, groups, again) {
+  const isGroup = positions[0].consumer_kind === 'consumer_group' && groups.some((group) => group.id === positions[0].consumer_id);
   const behind = positions.reduce((sum, p) => sum + BigInt(p.lag), 0n);
   // The lag counts only partitions in which the consumer has stored an offset.
   const part = positions.length < frame.topic.partitions.length && h('span', {class: 'quiet'}, ` in ${positions.length} of ${frame.topic.partitions.length} partitions; no offset stored in the rest`);
   return h(
     'details',
-    {class: 'card consumer', open},
-    h('summary', {}, h('span', {class: 'consumer-name'}, name(positions[0])), h('span', {class: 'quiet'}, KINDS[positions[0].consumer_kind] ?? positions[0].consumer_kind), h('span', {class: 'consumer-lag'}, lag(behind), part)),
+    {class: 'card consumer', open: open && !isGroup},
+    h('summary', {}, h('span', {class: 'consumer-name'}, name(positions[0])), h('span', {class: 'quiet'}, KINDS[positions[0].consumer_kind] ?? positions[0].consumer_kind), h('span', {class: 'consumer-lag'}, isGroup ? h('span', {class: 'quiet'}, 'stored offsets') : [lag(behind), part])),
     table(
       `Partitions of ${name(positions[0])}`,
       [
         ['Partition', (p) => String(p.partition_id)],
         ['Stored offset', (p) => String(p.stored_offset), {number: true}],
         ['Newest offset', (p) => String(p.current_offset), {number: true}],
-        ['Lag', (p) => format.count(p.lag), {number: true}],
+        ...(isGroup ? [] : [['Lag', (p) => format.count(p.lag), {number: true}]]),
         [
           '',
           (p) =>

@@ -3,6 +3,7 @@
 import * as format from '../format.js';
 import {get, path, post} from '../api.js';
 import {fill, h, refill} from '../dom.js';
+import {repeat} from '../repeat.js';
 import {readTopic, topicFrame} from '../topic-frame.js';
 import {attempt, button, card, empty, errorBox, notice, pill, table} from '../ui.js';
 import {DISK, POLICIES, STATES, VERDICTS, failure, spaced} from '../words.js';
@@ -16,18 +17,9 @@ export async function durabilityPage({params, signal, again}) {
   const frame = await readTopic(params, signal);
   const live = h('div', {});
   await show(live, frame, signal, again);
-  watch(live, frame, signal, again);
+  // The messages at risk change every second.
+  repeat(signal, EXPLAIN_EVERY_MILLIS, () => show(live, frame, signal, again));
   return {title: `Durability of ${frame.topic.name}`, node: topicFrame(frame, '/durability', live)};
-}
-
-/** Repeated, because the messages at risk change every second. */
-async function watch(live, frame, signal, again) {
-  while (!signal.aborted) {
-    await new Promise((resolve) => setTimeout(resolve, EXPLAIN_EVERY_MILLIS));
-    if (!signal.aborted && !document.hidden) {
-      await show(live, frame, signal, again);
-    }
-  }
 }
 
 async function show(live, frame, signal, again) {

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// The server at a glance: throughput, latencies and data at risk in the last hour; contents, durability and the machine.
+// The server at a glance: what is wrong; throughput, latencies and data at risk in the last hour; contents, durability and the machine.
 import * as format from '../format.js';
 import {get} from '../api.js';
+import {attention} from '../attention.js';
 import {fill, h, refill} from '../dom.js';
 import {samples, watch} from '../history.js';
-import {loadNames} from '../names.js';
 import {library, plot} from '../plot.js';
-import {card, empty, errorBox, facts, heading, pill, problemBox, tile} from '../ui.js';
+import {repeat} from '../repeat.js';
+import {card, empty, errorBox, facts, heading, pill, tile} from '../ui.js';
 import {DISK} from '../words.js';
 
 const COUNTS_EVERY_MILLIS = 5_000;
@@ -22,18 +23,9 @@ export async function overviewPage({signal}) {
   const plots = h('div', {class: 'plots'});
   const node = h('div', {}, heading('Overview', {note: 'The last hour of this server, or the time since its start. Times are in UTC.'}), faults, tiles, trouble, plots, state);
   showPlots(plots, trouble, tiles, signal);
+  showState(state, faults, signal);
   repeat(signal, COUNTS_EVERY_MILLIS, () => showState(state, faults, signal));
   return {title: 'Overview', node};
-}
-
-/** Again and again until the page is left; one at a time. */
-async function repeat(signal, everyMillis, action) {
-  while (!signal.aborted) {
-    if (!document.hidden) {
-      await action();
-    }
-    await new Promise((resolve) => setTimeout(resolve, everyMillis));
-  }
 }
 
 function showEmptyTiles(tiles, reason) {
@@ -50,7 +42,7 @@ function showTiles(tiles, last) {
   fill(
     tiles,
     tile('Produced', `${format.rate(last.produced)}/s`, `messages, ${format.bytes(last.producedBytes)}/s`),
-    tile('Consumed', `${format.rate(last.polled)}/s`, 'messages'),
+    tile('Consumed', `${format.rate(last.consumed)}/s`, 'messages, read or claimed'),
     tile('Acknowledgement latency', format.latency(ack), ack === null ? 'no writes right now' : `p99, ${durability}`),
     tile('At risk', format.plural(last.atRiskMessages, 'message'), last.atRiskMessages === 0 ? 'all data is on disk' : `${format.bytes(last.atRiskBytes)} not on disk yet`),
   );
@@ -66,7 +58,7 @@ async function showPlots(place, trouble, tiles, signal) {
     return;
   }
   const all = [
-    plot(uPlot, {title: 'Throughput', note: 'Messages per second', least: 10, format: format.rate, series: [{name: 'produced', tone: 'one', value: (s) => s.produced}, {name: 'consumed', tone: 'two', value: (s) => s.polled}]}),
+    plot(uPlot, {title: 'Throughput', note: 'Messages per second', least: 10, format: format.rate, series: [{name: 'produced', tone: 'one', value: (s) => s.produced}, {name: 'consumed', tone: 'two', value: (s) => s.consumed}]}),
     plot(uPlot, {title: 'Acknowledgement latency', note: 'p99, from append to acknowledgement', least: 0.001, format: format.latency, series: [{name: 'persisted', tone: 'one', value: (s) => s.persisted.p99}, {name: 'replicated', tone: 'two', value: (s) => s.replicated.p99}]}),
     plot(uPlot, {title: 'fsync latency', note: 'How long the disk takes to store data safely', least: 0.001, format: format.latency, series: [{name: 'p50', tone: 'one', value: (s) => s.sync.p50}, {name: 'p99', tone: 'two', value: (s) => s.sync.p99}]}),
     plot(uPlot, {title: 'Data at risk', note: 'Acknowledged, but not synced: a power failure would lose it', least: KIB, steps: BYTE_STEPS, format: format.bytes, series: [{name: 'at risk', tone: 'three', value: (s) => s.atRiskBytes}]}),
@@ -100,24 +92,20 @@ async function showPlots(place, trouble, tiles, signal) {
   });
 }
 
-/** The reason of a partition's fault begins with its IDs. They become a link with the names. */
-async function withNames(reasons, signal) {
-  const parts = reasons.map((reason) => /^partition (?<stream_id>\d+)\/(?<topic_id>\d+)\/(?<partition>\d+)(?<rest>:.*)/s.exec(reason)?.groups);
-  const name = await loadNames(parts.filter(Boolean), signal);
-  return parts.map((p, i) => (p ? [h('a', {href: `#/streams/${p.stream_id}/topics/${p.topic_id}/durability`}, `${name(p.stream_id, p.topic_id)}, partition ${p.partition}`), p.rest] : reasons[i]));
-}
-
 async function showState(place, faults, signal) {
   try {
     const [stats, durability] = await Promise.all([get('/stats', {signal}), get('/durability', {signal})]);
-    const reasons = await withNames(durability.fault_reasons, signal);
+    const found = await attention(durability, stats, signal);
     if (!signal.aborted) {
-      refill(faults, h('div', {}, problemBox(reasons, durability.open_reports > 0 && h('a', {href: '#/recovery'}, 'See the recovery reports'))));
+      if (found.textContent !== faults.textContent) {
+        refill(faults, found);
+      }
       refill(place, h('div', {class: 'columns'}, contents(stats), disk(durability), machine(stats)));
     }
   } catch (e) {
     // The plots above already say that the permission is missing, or that the server is away.
     if (!signal.aborted) {
+      fill(faults);
       fill(place, e.status !== 403 && e.status !== 0 && errorBox(e));
     }
   }
@@ -143,8 +131,9 @@ function disk(durability) {
   return card(
     'Durability',
     facts([
-      ['Faults', durability.faults === 0 ? pill('none', 'good') : pill(format.count(durability.faults), 'bad')],
+      ['Storage faults', durability.faults === 0 ? pill('none', 'good') : pill(format.count(durability.faults), 'bad')],
       ['Open recovery reports', durability.open_reports === 0 ? pill('none', 'good') : h('a', {href: '#/recovery'}, pill(String(durability.open_reports), 'warn'))],
+      durability.archive && ['Archive', archiveState(durability.archive)],
       found && ['Disk check', pill(verdict.text, verdict.tone)],
       found && ['File system', found.file_system],
       found?.sync && ['Disk check: fsync p50', format.latency(found.sync.p50_micros / 1e6)],
@@ -152,8 +141,12 @@ function disk(durability) {
       found && found.free_bytes >= 0 && ['Free space', format.bytes(found.free_bytes)],
       Number(durability.quarantine_bytes) > 0 && ['Quarantine', format.bytes(durability.quarantine_bytes)],
     ]),
-    found?.doubts.map((doubt) => h('p', {class: 'hint'}, doubt.reason)),
   );
+}
+
+function archiveState({state, protects, problems}) {
+  const healthy = state === 'running' && protects && problems.length === 0;
+  return pill(state, healthy ? 'good' : state === 'failing' || state === 'refused' ? 'bad' : 'warn');
 }
 
 function machine(stats) {

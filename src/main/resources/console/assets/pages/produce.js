@@ -86,6 +86,7 @@ function produceForm(frame, receipt, original) {
     [
       field('Payload', payload),
       h('div', {class: 'row'}, field('Format', select('as', [['text', 'Text'], ['hex', 'Hex'], ['base64', 'Base64']], isText ? 'text' : 'hex')), field('Send to', kind), partitionField, keyField),
+      field('Deliver later', input('deliver_after', {placeholder: 'at once'}), 'No group gets it earlier. A delay such as 15m, or a time in UTC such as 2026-12-31 10:00.'),
       choice('Acknowledgement', 'level', levels(frame), 'topic'),
       h(
         'details',
@@ -153,13 +154,27 @@ async function send(frame, values, payload, headers, receipt) {
     user_headers: rows.length === 0 ? undefined : rows.map(([key, value]) => ({key, value})),
   };
   const began = performance.now();
-  const request = needsEvent(values, message) ? eventRequest(values, message) : {route: 'messages', body: {partitioning: partitioning(values), messages: [message]}};
-  const reply = await call('POST', `${frame.at}/${request.route}${values.level === 'none' ? '?ack=none' : ''}`, {
+  const later = deliveryTime(values.deliver_after.trim());
+  const query = String(new URLSearchParams({...later, ...(values.level === 'none' ? {ack: 'none'} : {})}));
+  const request = later !== null || needsEvent(values, message) ? eventRequest(values, message) : {route: 'messages', body: {partitioning: partitioning(values), messages: [message]}};
+  const reply = await call('POST', `${frame.at}/${request.route}${query && `?${query}`}`, {
     body: request.body,
     headers: {...request.headers, ...(values.level === 'persisted' ? {'Keptlog-Durability': 'persisted'} : {})},
   });
   fill(receipt, shown(frame, reply, (performance.now() - began) / 1000));
   receipt.scrollIntoView({block: 'nearest'});
+}
+
+/** The query parameter for a typed time or delay; null for none. The server reads a delay, so that it counts by the server's clock. */
+function deliveryTime(typed) {
+  if (!/^(\d{4}-|\d{10}|now$)/.test(typed)) {
+    return typed === '' ? null : {deliver_after: typed.replace(/^in /i, '')};
+  }
+  const micros = format.microsOf(typed);
+  if (micros === null) {
+    throw new Error(`"${typed}" is not a date and time. Examples: 2026-12-31 10:00, 15m.`);
+  }
+  return {deliver_at: format.rfc3339(micros)};
 }
 
 /** Whether it has something that Iggy's form of a message cannot carry. Only that form keeps the types of headers. */

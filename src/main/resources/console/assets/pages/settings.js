@@ -12,6 +12,7 @@ import {RETENTION_LIMITS, TOPIC_OPTIONS, spaced} from '../words.js';
 const AS_TEXT = {
   message_expiry: format.retention,
   max_topic_size: format.limitBytes,
+  idempotency_window: format.retention,
   segment_size: format.bytes,
   size_of_messages_required_to_save: format.bytes,
   messages_required_to_save: format.count,
@@ -92,6 +93,7 @@ function edit({topic, at}, again) {
   const time = format.retention(topic.message_expiry);
   const size = format.limitBytes(topic.max_topic_size);
   const compression = topic.options.stored_compression?.value ?? 'none';
+  const keysKept = format.retention(topic.options.idempotency_window.value);
   dialog('Edit the topic', (close) =>
     form(
       [
@@ -99,11 +101,12 @@ function edit({topic, at}, again) {
         field('Retention time', input('message_expiry', {placeholder: time, ...WITH_UNIT}), `Currently ${time}. Examples: 7 days, 12 hours, unlimited. Leave it empty to keep the current value.`),
         field('Retention size', input('max_topic_size', {placeholder: size}), `Currently ${size}. At least one segment, which is ${format.bytes(topic.options.segment_size.value)}. Examples: 10 GiB, unlimited. Leave it empty to keep the current value.`),
         field(TOPIC_OPTIONS.stored_compression.label, input('stored_compression', {placeholder: compression}), `Currently ${compression}. One of ${TOPIC_OPTIONS.stored_compression.hint} Leave it empty to keep the current value.`),
+        field(TOPIC_OPTIONS.idempotency_window.label, input('idempotency_window', {placeholder: keysKept, ...WITH_UNIT}), `Currently ${keysKept}. ${TOPIC_OPTIONS.idempotency_window.hint} Leave it empty to keep the current value.`),
         h('p', {class: 'hint'}, RETENTION_LIMITS, ' The other settings cannot be changed after the topic has been created.'),
       ],
       'Save',
       async (values) => {
-        const named = ['message_expiry', 'max_topic_size', 'stored_compression'].map((k) => [k, values[k].trim()]).filter(([, v]) => v !== '');
+        const named = ['message_expiry', 'max_topic_size', 'stored_compression', 'idempotency_window'].map((k) => [k, values[k].trim()]).filter(([, v]) => v !== '');
         await put(at, {name: values.name, ...(named.length > 0 ? {options: Object.fromEntries(named)} : {})});
         close();
         notice('The topic was changed.');

@@ -26,11 +26,13 @@ class StatsSamplerTest {
             meters.produced(Durability.PERSISTED, 10, 1000, 1_000_000);
         }
         meters.produced(Durability.PERSISTED, 10, 1000, 500_000_000);
+        meters.claimed(500);
         sampler.sample();
         sampler.sample();
         Point first = history.after(0).getFirst();
         Point second = history.after(1000).getFirst();
         assertThat(first.producedBytes() / first.producedMessages()).isBetween(99.9, 100.1);
+        assertThat(first.producedMessages() / first.claimedMessages()).isBetween(1.99, 2.01);
         Latency latency = Objects.requireNonNull(first.persisted());
         assertThat(latency.p50Micros()).isBetween(800L, 1200L);
         assertThat(latency.p99Micros()).isBetween(800L, 1200L);

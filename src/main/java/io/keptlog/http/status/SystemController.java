@@ -298,6 +298,7 @@ class SystemController {
             @Schema(description = "Messages per second.") List<Double> producedMessages,
             @Schema(description = "Bytes per second.") List<Double> producedBytes,
             @Schema(description = "Messages per second.") List<Double> polledMessages,
+            @Schema(description = "Messages per second that workers got in claims.") List<Double> claimedMessages,
             @Schema(description = "Acknowledged messages that were not synced yet at the end of the interval.")
                     List<Long> atRiskMessages,
             List<Long> atRiskBytes,
@@ -339,6 +340,7 @@ class SystemController {
                     points.stream().map(p -> rounded(p.producedMessages())).toList(),
                     points.stream().map(p -> rounded(p.producedBytes())).toList(),
                     points.stream().map(p -> rounded(p.polledMessages())).toList(),
+                    points.stream().map(p -> rounded(p.claimedMessages())).toList(),
                     points.stream().map(Point::atRiskMessages).toList(),
                     points.stream().map(Point::atRiskBytes).toList(),
                     Latencies.of(points, Point::persisted),

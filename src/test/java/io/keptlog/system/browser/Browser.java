@@ -47,7 +47,7 @@ final class Browser implements AutoCloseable {
     private static final List<String> PLACES = List.of("/usr/bin/", "/usr/local/bin/", "/usr/lib/chromium/");
 
     private final ChromeDriver driver;
-    private final String address;
+    private String address;
 
     private Browser(ChromeDriver driver, String address) {
         this.driver = driver;
@@ -102,6 +102,12 @@ final class Browser implements AutoCloseable {
         }
         driver.get(address);
         find("form[aria-label='Log in']");
+    }
+
+    /** Goes on with the console of another server. */
+    void visit(int port) {
+        address = "http://127.0.0.1:" + port + "/";
+        openAsAStranger();
     }
 
     /** Another page of the server. */

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.system.browser.Browser.Axe;
 import io.keptlog.system.harness.Client;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -69,6 +71,45 @@ class ConsoleEventsIT extends ConsoleFixture {
                 .satisfies(all -> assertThat(originals)
                         .allSatisfy(original ->
                                 assertThat(all).filteredOn(original::equals).hasSize(2)));
+    }
+
+    @Test
+    void anEventIsSentForLater() {
+        String topic = topicWith("later", 0);
+        logIn();
+        browser.page(topic + "/produce");
+        browser.type("payload", "a reminder");
+        for (String wrong : List.of("friday", "2026-02-31 10:00")) {
+            browser.type("deliver_after", wrong);
+            browser.button("Send");
+            browser.awaitText("[role=alert]", wrong.equals("friday") ? "Field: Deliver later" : "not a date");
+        }
+        Instant before = Instant.now();
+        int sent = 0;
+        for (String time : List.of("2020-12-31 10:00", "in 2 hours")) {
+            browser.type("deliver_after", time);
+            browser.button("Send");
+            browser.find("[data-name=offset]", Integer.toString(sent++));
+        }
+        var events = client.get(topic + "/events").has("/events/0/deliver_at", "2020-12-31T10:00:00.000Z");
+        assertThat(Instant.parse(events.text("/events/1/deliver_at"))).isAfter(before.plus(Duration.ofHours(2)));
+        browser.screenshot("wide-light-produce-later");
+        browser.page(topic);
+        browser.awaitTrue("return document.querySelectorAll('.opener').length === 2");
+        browser.openMessages();
+        browser.find("[data-name=deliver-at]", "2020-12-31 10:00:00.000 UTC");
+    }
+
+    @Test
+    void theIdempotencyWindowIsChanged() {
+        String topic = topicWith("window", 0);
+        logIn();
+        browser.page(topic + "/settings");
+        browser.button("Edit");
+        browser.type("idempotency_window", "2 days");
+        browser.button("dialog", "Save");
+        browser.awaitText(".facts", "2 days");
+        client.get(topic).has("/options/idempotency_window/value", "172800000000");
     }
 
     private static List<JsonNode> stored(String topic, String... without) {
