@@ -62,19 +62,27 @@ export function refill(element, ...children) {
   const focused = element.contains(document.activeElement) ? name(document.activeElement) : null;
   fill(element, children);
   if (focused !== null) {
-    const same = [...element.querySelectorAll('a, button, summary')].find((control) => name(control) === focused && control.checkVisibility());
+    const same = [...element.querySelectorAll('a, button, summary, [type=checkbox]')].find((control) => name(control) === focused && control.checkVisibility());
     (same ?? document.querySelector('h1'))?.focus({preventScroll: true});
   }
 }
 
+/** Like refill, but only if the text has changed, so that a page that refreshes itself does not take away what the user is pointing at. */
+export function update(element, ...children) {
+  const next = h('div', {}, children);
+  if (next.textContent !== element.textContent) {
+    refill(element, [...next.childNodes]);
+  }
+}
+
 /** A picture of one path, for decoration beside text. */
-export function icon(path) {
-  const svg = document.createElementNS(SVG, 'svg');
-  svg.setAttribute('viewBox', '0 0 24 24');
-  svg.setAttribute('class', 'icon');
-  svg.setAttribute('aria-hidden', 'true');
+export function svg(path, attributes) {
+  const picture = document.createElementNS(SVG, 'svg');
+  Object.entries({...attributes, 'aria-hidden': 'true'}).forEach(([name, value]) => picture.setAttribute(name, value));
   const shape = document.createElementNS(SVG, 'path');
   shape.setAttribute('d', path);
-  svg.append(shape);
-  return svg;
+  picture.append(shape);
+  return picture;
 }
+
+export const icon = (path) => svg(path, {viewBox: '0 0 24 24', class: 'icon'});

@@ -17,7 +17,7 @@ export function messageDetails(frame, message, content) {
   return h(
     'div',
     {class: 'message-body'},
-    payload(content),
+    payloadView(content),
     h(
       'div',
       {class: 'actions'},
@@ -43,7 +43,7 @@ function extension(content) {
 }
 
 /** The payload as what it is; it can also be looked at in the other ways. */
-function payload(content) {
+export function payloadView(content) {
   const kind = bytes.kindOf(content);
   const short = content.length > SHOWN_BYTES ? content.subarray(0, SHOWN_BYTES) : content;
   const text = h('pre', {class: 'payload', tabindex: '0', role: 'region', 'aria-label': 'Payload'});
@@ -62,7 +62,7 @@ function payload(content) {
   ];
 }
 
-function userHeaders(headers) {
+export function userHeaders(headers) {
   if (typeof headers === 'string') {
     return headers !== '' && facts([['Headers (raw)', h('span', {class: 'verbatim'}, headers)]]);
   }

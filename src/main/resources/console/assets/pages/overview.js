@@ -3,7 +3,7 @@
 import * as format from '../format.js';
 import {get} from '../api.js';
 import {attention} from '../attention.js';
-import {fill, h, refill} from '../dom.js';
+import {fill, h, refill, update} from '../dom.js';
 import {samples, watch} from '../history.js';
 import {library, plot} from '../plot.js';
 import {repeat} from '../repeat.js';
@@ -64,7 +64,7 @@ async function showPlots(place, trouble, tiles, signal) {
     plot(uPlot, {title: 'Data at risk', note: 'Acknowledged, but not synced: a power failure would lose it', least: KIB, steps: BYTE_STEPS, format: format.bytes, series: [{name: 'at risk', tone: 'three', value: (s) => s.atRiskBytes}]}),
   ];
   fill(place, all.map((p) => p.figure));
-  const update = () => {
+  const redraw = () => {
     all.forEach((p) => p.update(samples()));
     showTiles(tiles, samples().at(-1));
   };
@@ -76,11 +76,11 @@ async function showPlots(place, trouble, tiles, signal) {
   });
   // The page is in the document only after this turn: plots need its width.
   await new Promise((resolve) => requestAnimationFrame(resolve));
-  update();
+  redraw();
   watch(signal, (problem) => {
     if (problem === null) {
       fill(trouble);
-      update();
+      redraw();
     } else if (problem.status === 403) {
       tiles.hidden = true;
       place.hidden = true;
@@ -97,9 +97,7 @@ async function showState(place, faults, signal) {
     const [stats, durability] = await Promise.all([get('/stats', {signal}), get('/durability', {signal})]);
     const found = await attention(durability, stats, signal);
     if (!signal.aborted) {
-      if (found.textContent !== faults.textContent) {
-        refill(faults, found);
-      }
+      update(faults, found);
       refill(place, h('div', {class: 'columns'}, contents(stats), disk(durability), machine(stats)));
     }
   } catch (e) {
