@@ -58,6 +58,12 @@ spec:
               valueFrom: {secretKeyRef: {name: keptlog-root, key: username}}
             - name: KEPTLOG_ROOT_PASSWORD
               valueFrom: {secretKeyRef: {name: keptlog-root, key: password}}
+            # With an archive, a pod that gets an empty volume can restore itself (docs/backup.md). Run 'keptlog archive init' once, give the
+            # pod the store's credentials, and remove the comment signs.
+            # The risk of "restore": every pod with these settings and an empty volume takes the archive over and fences the running server,
+            # also a second replica or a copy in another namespace. With the default, "refuse", such a pod does not start.
+            # - {name: KEPTLOG_ARCHIVE_URL, value: "s3://bucket/keptlog?region=eu-central-1"}
+            # - {name: KEPTLOG_ARCHIVE_ON_EMPTY, value: restore}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -66,7 +72,8 @@ spec:
             requests: {cpu: 500m, memory: 512Mi}
             # This includes the page cache of mapped segments, which the kernel reclaims before it kills a process.
             limits: {memory: 1Gi}
-          # A start reads the end of every partition, which can take a while.
+          # A start reads the end of every partition, which can take a while. A restore takes longer: raise the threshold for a large
+          # archive. If the pod is killed meanwhile, its next start continues the restore.
           startupProbe:
             httpGet: {path: /actuator/health/liveness, port: http}
             periodSeconds: 2

@@ -13,6 +13,7 @@ import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
+import io.keptlog.system.harness.Tarball;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -203,6 +204,84 @@ class ArchiveCostIT {
         long start = System.nanoTime();
         Shell.run("sh", "-c", command);
         return (double) (System.nanoTime() - start) / 1e9;
+    }
+
+    private ServerProcess fromTarball(String log, String... arguments) {
+        return ServerProcess.spawn(
+                Stream.concat(Stream.of(Tarball.launcher().toString()), Stream.of(arguments))
+                        .toList(),
+                ServerProcess.ROOT,
+                directory.resolve(log + ".log"));
+    }
+
+    private ServerProcess serverFromTarball(Path data, String archive) {
+        return fromTarball(
+                        data.getFileName().toString(),
+                        ServerProcess.SHOW_PORT,
+                        "--server.port=0",
+                        "--keptlog.data-dir=" + data,
+                        archive)
+                .awaitPort();
+    }
+
+    /** Needs three times the size on the disk. The standby is stopped as it is when the last write has been confirmed. */
+    @Test
+    void aTakeOverFromAStandby() throws IOException {
+        String archive = newArchive("nas");
+        String url = "file://" + directory.resolve("nas");
+        Path data = directory.resolve("standby");
+        String topic;
+        long end;
+        long decided;
+        try (ServerProcess server = serverFromTarball(directory.resolve("data"), archive);
+                ServerProcess standby = fromTarball(
+                        "follow",
+                        "restore",
+                        "--from",
+                        url,
+                        "--data-dir",
+                        data.toString(),
+                        "--follow",
+                        "--metrics",
+                        "127.0.0.1:0")) {
+            Client client = server.client().login(Client.USERNAME, Client.PASSWORD);
+            topic = client.newTopic(1);
+            List<byte[]> requests = requests(server, topic, 1_000);
+            while (client.get(topic + "/durability").number("/partitions/0/end_offset") * 1_000 < LOG_BYTES) {
+                load(server, requests, 0, Duration.ofMillis(500));
+            }
+            awaitArchived(client, topic);
+            long commits = count(directory.resolve("nas/commits"));
+            Await.until("the standby has caught up", PATIENCE, () -> {
+                var metrics = new Client(standby.log().replaceFirst("(?s).*Metrics: (\\S+)/metrics.*", "$1"));
+                return metrics.get("/metrics")
+                        .text()
+                        .lines()
+                        .filter(line -> line.startsWith("keptlog_standby_commit "))
+                        .anyMatch(line -> Long.parseLong(line.substring(line.indexOf(' ') + 1)) >= commits);
+            });
+            load(server, requests, 100, Duration.ofSeconds(2));
+            end = client.send("POST", topic + "/partitions/0/flush", "", "Keptlog-Durability", "archived")
+                    .expect(200)
+                    .number("/archived_end_offset");
+            server.kill();
+            decided = System.nanoTime();
+            standby.terminate(PATIENCE);
+        }
+        Shell.run(
+                Tarball.launcher().toString(), "restore", "--from", url, "--data-dir", data.toString(), "--take-over");
+        long restored = System.nanoTime();
+        try (ServerProcess heir = serverFromTarball(data, archive)) {
+            Reply receipt = heir.client().produce(topic, 0, "first");
+            long written = System.nanoTime();
+            assertThat(receipt.number("/confirmations/0/base_offset")).isEqualTo(end);
+            System.out.printf(
+                    Locale.ROOT,
+                    "ARCHIVE a standby with %d MB: %.1f s to the first acknowledged write (target 15), of which the take-over %.1f s%n",
+                    end / 1_000,
+                    (double) (written - decided) / 1e9,
+                    (double) (restored - decided) / 1e9);
+        }
     }
 
     @Test

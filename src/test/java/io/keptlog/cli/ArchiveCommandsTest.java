@@ -73,6 +73,23 @@ class ArchiveCommandsTest {
 
     @ParameterizedTest
     @CsvSource({
+        "--follow --take-over, when you stop the standby",
+        "--follow --until 2001-01-01T00:00:00Z, when you stop the standby",
+        "--follow --accept-loss, when you stop the standby",
+        "--follow --metrics 9464, such as 127.0.0.1:9464",
+        "--follow --metrics 127.0.0.1:99999, Cannot serve the metrics",
+        "--metrics 127.0.0.1:9464, needs --follow"
+    })
+    void aStandbyThatCannotWorkSaysWhy(String options, String reason) {
+        String url = "file://" + directory.resolve("nas");
+        run(0, "archive init " + url);
+        assertThat(run(2, "restore --from " + url + " --data-dir " + directory.resolve("standby") + " " + options)
+                        .err())
+                .contains(reason);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
         "/mnt/nas, must look like",
         "file://mnt/nas, three slashes",
         "s3://key:hidden@bucket/prefix, Credentials go into",

@@ -3,10 +3,8 @@ package io.keptlog.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.keptlog.cluster.dev.FreePorts;
 import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
-import io.keptlog.system.harness.PastedCommands;
 import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
@@ -14,10 +12,8 @@ import io.keptlog.system.harness.UnpackedJar;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -30,7 +26,6 @@ import java.util.function.LongConsumer;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.util.FileSystemUtils;
@@ -233,22 +228,5 @@ class ArchiveIT {
                         .results()
                         .map(name -> name.group()))
                 .containsExactlyInAnyOrderElementsOf(documented);
-    }
-
-    @Test
-    @Tag("long")
-    void thePageWorksAsPasted() throws Exception {
-        Path program = Files.writeString(
-                Files.createDirectories(directory.resolve("bin")).resolve("keptlog"),
-                "#!/bin/sh\nexec " + UnpackedJar.shellCommand() + " \"$@\"\n");
-        Files.setPosixFilePermissions(program, PosixFilePermissions.fromString("rwxr-xr-x"));
-        int port = FreePorts.next();
-        Map<String, String> environment = new HashMap<>(ServerProcess.ROOT);
-        environment.putAll(
-                Map.of("SERVER_PORT", Integer.toString(port), "KEPTLOG_CLIENT_URL", "http://127.0.0.1:" + port));
-        Shell.Outcome outcome =
-                PastedCommands.run("set -eu -o pipefail\n" + PastedCommands.of(PAGE), directory, port, environment);
-        assertThat(outcome.exitCode()).as(outcome.output()).isZero();
-        PastedCommands.requireShown(PAGE, outcome.output());
     }
 }

@@ -8,6 +8,7 @@ public final class RefusedException extends IOException {
     RefusedException(String reason) {
         super(
                 reason
-                        + " This data directory neither writes nor deletes there. To archive it, give it a new, empty archive.");
+                        + " This data directory neither writes nor deletes there. To archive it, give it a new, empty archive."
+ + " If it was meant to replace a lost directory, restore with --take-over into another one.");
     }
 }

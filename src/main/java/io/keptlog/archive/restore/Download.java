@@ -34,6 +34,9 @@ final class Download implements AutoCloseable {
 
     private static final int NAMED_MAX = 5;
 
+    /** Saving a place takes several syncs, so it must not happen after every few frames. */
+    private static final int SHARES_MAX = 32;
+
     private final ObjectStore store;
     private final FileLayer files;
     private final Path root;
@@ -236,9 +239,9 @@ final class Download implements AutoCloseable {
                 + broken.getFirst().log().ref() + ".";
     }
 
-    /** Saves the places of enough partitions, so that the next process verifies at most this many bytes again. */
+    /** Saves the places of enough partitions, so that the next process verifies at most this many bytes again, or one share for each partition. */
     void save(long unsavedMaxBytes) throws IOException {
-        long share = Math.max(1, unsavedMaxBytes / Math.max(1, byCopy.size()));
+        long share = Math.max(1, unsavedMaxBytes / Math.clamp(byCopy.size(), 1, SHARES_MAX));
         Parallel.forEach(List.copyOf(byCopy.values()), threads, log -> log.saveAfter(share));
     }
 

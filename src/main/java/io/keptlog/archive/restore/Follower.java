@@ -46,7 +46,7 @@ final class Follower {
 
     /** The newest state, by a listing. */
     Commits.State search() throws IOException {
-        if (!ArchiveMarker.read(store).equals(marker)) {
+        if (!ArchiveMarker.read(store).id().equals(marker.id())) {
             throw new IOException("Another archive is in this place now. To follow it, use an empty directory.");
         }
         Commits.Span span = span();

@@ -126,9 +126,6 @@ final class LogAssembly implements AutoCloseable {
             files.syncDirectory(paths.directory());
         }
         onTrial = !found.contains(origin) && found.stream().anyMatch(wanted::contains);
-        if (!onTrial) {
-            noteOrigin();
-        }
         for (ArchivedLog.Segment segment : log.segments()) {
             long base = segment.baseOffset();
             segments.put(
@@ -136,6 +133,9 @@ final class LogAssembly implements AutoCloseable {
                     base < scan.base()
                             ? new SegmentAssembly(files, paths.log(base), segment.endPosition())
                             : prepare(segment));
+        }
+        if (!onTrial || isWhole()) {
+            noteOrigin();
         }
     }
 

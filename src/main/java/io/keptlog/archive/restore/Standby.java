@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * only reads the archive, and may be killed at any point. One thread calls {@link #catchUp}; any may ask for the status.
  */
 public final class Standby implements Closeable {
-    /** Of the frames that a standby has, a take-over reads at most so many bytes again. */
+    /** Of the frames that a standby has, a take-over verifies at most so many bytes again; with many partitions, 1 MiB of each. */
     public static final long UNSAVED_MAX_BYTES = 32 << 20;
 
     /** A listing costs ten times as much as a look at the next commit. */
