@@ -56,6 +56,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the archive has not been read back intact for too long"
           description: "Nobody knows whether it can be restored. GET /durability says why the verification fails; if it is only slow, raise keptlog.archive.verify-rate (docs/stores.md, When an object cannot be read)."
+      - alert: KeptlogStandbyBehind
+        expr: keptlog_standby_behind_seconds > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the standby is {{ $value | humanizeDuration }} behind the archive"
+          description: "A take-over would have to fetch the rest first. If keptlog_standby_failing is 1, the standby's output says why (docs/backup.md, A standby)."
       - alert: KeptlogNoSpace
         expr: increase(keptlog_no_space_total[5m]) > 0
         labels: {severity: critical}
@@ -102,7 +109,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: damage was found at startup, and the report is still open"
+          summary: "{{ $labels.instance }}: the report of damage or of a restore is still open"
           description: "GET /recovery shows the details. When you have dealt with it, call POST /recovery/{id}/resolve."
       - alert: KeptlogServerErrors
         expr: sum by (instance) (rate(http_server_requests_seconds_count{status=~"5.."}[5m])) > 1

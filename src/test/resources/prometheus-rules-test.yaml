@@ -53,6 +53,16 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples: [{labels: '{alertname="KeptlogArchiveDoesNotProtect", instance="broker-1"}', value: 1}]
+  - name: KeptlogStandbyBehind
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_standby_behind_seconds{job="keptlog-standby", instance="standby-1"}', values: '1x20 60+60x40'}
+      - {series: 'keptlog_standby_behind_seconds{job="keptlog-standby", instance="standby-2"}', values: '1x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogStandbyBehind", instance="standby-1"}', value: 1}]
   - name: KeptlogArchiveHasHoles
     interval: 1m
     input_series:

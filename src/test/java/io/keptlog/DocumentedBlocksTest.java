@@ -31,7 +31,7 @@ class DocumentedBlocksTest {
             Map.entry("README.md", "system/ReadmeTourIT"),
             Map.entry("docs/start.md", "system/ReadmeTourIT"),
             Map.entry("docs/api.md", "system/DocumentedCommandsIT"),
-            Map.entry("docs/backup.md", "system/ArchiveIT"),
+            Map.entry("docs/backup.md", "archive/LostDiskIT"),
             Map.entry("docs/claims.md", "system/DocumentedCommandsIT"),
             Map.entry("docs/command-line.md", "system/DocumentedCommandsIT"),
             Map.entry("docs/events.md", "system/DocumentedCommandsIT"),

@@ -30,7 +30,7 @@ class MetricsTest {
     private static final Pattern FAMILY = Pattern.compile("(?m)^# TYPE (\\S+) (\\S+)$");
     private static final Pattern SAMPLE = Pattern.compile("(?m)^([a-z_]+)(?:\\{([^}]*)})? ");
     private static final Pattern LABEL = Pattern.compile("([a-z_]+)=\"");
-    private static final Pattern NAMED_IN_TABLE = Pattern.compile("`(keptlog_archive_\\w+)`");
+    private static final Pattern NAMED_IN_TABLE = Pattern.compile("`(keptlog_(?:archive|standby)_\\w+)`");
     private static final Pattern NAMED = Pattern.compile("\\b(?:keptlog|http|jvm|process|tomcat)_[a-z_]+\\b");
     private static final Pattern IN_QUOTES = Pattern.compile("`([a-z_]+)`");
 
@@ -104,7 +104,7 @@ class MetricsTest {
         // ClusterMetersTest checks that these exist.
         families.addAll(
                 found(ROW, Files.readString(Path.of("docs/operating.md")).split("### In a cluster")[1]));
-        // And ArchiveIT these.
+        // And ArchiveIT and LostDiskIT these.
         families.addAll(found(NAMED_IN_TABLE, Files.readString(Path.of("docs/backup.md"))));
         List<String> named = NAMED.matcher(Files.readString(Path.of("docs/monitoring", file)))
                 .results()

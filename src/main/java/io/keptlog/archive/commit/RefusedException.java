@@ -6,9 +6,8 @@ import java.io.IOException;
 /** The archive is not this data directory's. Trying again does not help. */
 public final class RefusedException extends IOException {
     RefusedException(String reason) {
-        super(
-                reason
-                        + " This data directory neither writes nor deletes there. To archive it, give it a new, empty archive."
- + " If it was meant to replace a lost directory, restore with --take-over into another one.");
+        super(reason
+                + " This data directory neither writes nor deletes there. To archive it, give it a new, empty archive."
+                + " If it was meant to replace a lost directory, restore with --take-over into another one.");
     }
 }
