@@ -55,7 +55,7 @@ ENV SERVER_ADDRESS=0.0.0.0 \
     KEPTLOG_DATA_DIR=/data
 HEALTHCHECK --interval=15s --timeout=5s --start-period=60s --retries=3 \
     CMD ["/opt/jre/bin/java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx32m", "-jar", "/app/keptlog.jar", "health"]
-# The heap gets two fifths of the container's memory. The JVM takes about 170 MB besides, the health check some; the rest is for pages of
+# The heap gets half of the container's memory. The JVM takes about 170 MB besides, the health check some; the rest is for pages of
 # segments, which the kernel counts to the container as well. Native memory that was used once is given back every ten seconds.
 # Without the cache, or with one that does not fit, it starts as well. The cache's objects must fit into the initial heap, which is tiny in a small container.
-ENTRYPOINT ["/bin/bash", "-c", "exec /opt/jre/bin/java -XX:AOTCache=/app/${KEPTLOG_CLUSTER_METADATA_URI:+cluster-}keptlog.aot \"$@\"", "java", "-XX:MinHeapSize=64m", "-XX:MaxRAMPercentage=40", "-XX:TrimNativeHeapInterval=10000", "-XX:+ExitOnOutOfMemoryError", "-DZstdNativePath=/app/lib/libzstd-jni.so", "-jar", "/app/keptlog.jar"]
+ENTRYPOINT ["/bin/bash", "-c", "exec /opt/jre/bin/java -XX:AOTCache=/app/${KEPTLOG_CLUSTER_METADATA_URI:+cluster-}keptlog.aot \"$@\"", "java", "-XX:MinHeapSize=64m", "-XX:MaxRAMPercentage=50", "-XX:TrimNativeHeapInterval=10000", "-XX:+ExitOnOutOfMemoryError", "-XX:ErrorFile=/data/hs_err.log", "-DZstdNativePath=/app/lib/libzstd-jni.so", "-jar", "/app/keptlog.jar"]

@@ -50,6 +50,7 @@ final class ReadyNote implements ApplicationListener<ApplicationReadyEvent> {
         logStore();
         LOG.info(
                 "Log in with an existing user. Lost the password? Stop the server and run: keptlog reset-password NAME");
+        CrashReports.mention();
         int open = recovery.openReports().size();
         if (open > 0) {
             LOG.warn("Some recovery reports need your attention: open={}. See GET /recovery.", open);

@@ -124,8 +124,8 @@ class ContainerIT {
                 var health = new HealthChecks(group.inside(image.health()), server.port())) {
             Client client = server.client();
             assertThat(Meters.of(client).sum("jvm_memory_max_bytes", "area=\"heap\""))
-                    .as("two fifths of the group's memory: the JVM knows its limit")
-                    .isBetween(LIMIT * 0.36, LIMIT * 0.42);
+                    .as("half of the group's memory: the JVM knows its limit")
+                    .isBetween(LIMIT * 0.46, LIMIT * 0.52);
             String topic = client.newTopic(1, "durability", "replicated");
             Loops loops = Loops.to(server.port());
             ClosedLoop produce = loops.produce(topic, Loops.messages(BATCH, MESSAGE_BYTES), 503);

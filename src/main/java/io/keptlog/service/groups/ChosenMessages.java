@@ -6,6 +6,7 @@ import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.PartitionLog;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 
 /** Reads some messages of a partition by their offsets. Neighbours are read together, and only one slice is pinned at a time. */
@@ -17,11 +18,18 @@ public final class ChosenMessages {
 
     private final PartitionLog log;
     private final long[] offsets;
+    /** For each offset, how many messages to read from there to the last of its neighbours. */
+    private final int[] spans;
 
     /** @param offsets ascending */
     ChosenMessages(PartitionLog log, long[] offsets) {
         this.log = log;
         this.offsets = offsets;
+        spans = new int[offsets.length];
+        for (int i = offsets.length - 1; i >= 0; i--) {
+            long distance = i == offsets.length - 1 ? Long.MAX_VALUE : offsets[i + 1] - offsets[i];
+            spans[i] = distance <= SKIPPED_MAX + 1 ? (int) distance + spans[i + 1] : 1;
+        }
     }
 
     public interface Visitor<X extends Exception> {
@@ -32,26 +40,25 @@ public final class ChosenMessages {
         void visit(int index, RecordReader message) throws X;
     }
 
-    /** @return where chosen messages were missing: deleted or damaged since they were chosen */
+    /**
+     * Keep loops over the offsets out of this method. The optimising compiler of Java 25.0.3 has crashed the JVM here, while it split a counted loop
+     * that was nested in this one.
+     *
+     * @return where chosen messages were missing: deleted or damaged since they were chosen
+     */
     public <X extends Exception> List<Slice.Gap> forEach(Visitor<X> visitor) throws X {
         var gaps = new ArrayList<Slice.Gap>();
         int next = 0;
         while (next < offsets.length) {
-            int last = next;
-            while (last + 1 < offsets.length && offsets[last + 1] - offsets[last] <= SKIPPED_MAX + 1) {
-                last++;
-            }
-            try (Slice slice =
-                    log.read(offsets[next], (int) (offsets[last] - offsets[next] + 1), READ_BYTES, Visibility.TOPIC)) {
+            try (Slice slice = log.read(offsets[next], spans[next], READ_BYTES, Visibility.TOPIC)) {
                 Slice.Gap gap = slice.gap();
                 if (gap == null && slice.count() == 0) {
                     gap = new Slice.Gap(offsets[next], offsets[offsets.length - 1] + 1, Slice.Gap.Reason.RECOVERY);
                 }
                 if (gap != null) {
                     gaps.add(gap);
-                    while (next < offsets.length && offsets[next] < gap.toOffset()) {
-                        next++;
-                    }
+                    int found = Arrays.binarySearch(offsets, next, offsets.length, gap.toOffset());
+                    next = found < 0 ? -found - 1 : found;
                 }
                 next = visit(slice, next, visitor);
             }
