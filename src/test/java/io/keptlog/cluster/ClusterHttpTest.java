@@ -122,6 +122,33 @@ class ClusterHttpTest {
                 .hasSize(8);
     }
 
+    @Test
+    void anInboxAndAReadLinkWorkThroughEveryBroker() {
+        String topic = client.newTopic(4);
+        try (ConfigurableApplicationContext second = startBroker("inboxes")) {
+            Client other = clientOf(second).as(null);
+            LocalCluster.awaitSyncedBookies(clientOf(second), 3);
+            String inbox = client.post(topic + "/inboxes", "{'name': 'hook', 'split': 'array', 'id_from': '/id'}")
+                    .expect(200)
+                    .text("/path");
+            other.post(inbox, "[{'id': 1}, {'id': 2}, {'id': 3}]").expect(201);
+            other.post(inbox, "[{}]").refused(400);
+            client.as(null).post(inbox, "[{'id': 3, 'try': 2}, {'id': 1}]").expect(200);
+            client.as(null).post(inbox, "[{'id': 4}, {'id': 2}]").expect(201);
+            String link = client.post(topic + "/read-links", "{}").text("/path");
+            Awaitility.await().atMost(Duration.ofSeconds(120)).untilAsserted(() -> {
+                assertThat(other.get(link).at("/events")).hasSize(4);
+                client.get(topic + "/inboxes").has("/0/last_refusal/code", "bad_request");
+            });
+
+            client.delete(topic + "/inboxes/hook").expect(204);
+            Awaitility.await()
+                    .atMost(Duration.ofSeconds(60))
+                    .pollInterval(Duration.ofSeconds(1))
+                    .untilAsserted(() -> other.get(inbox).refused(401));
+        }
+    }
+
     private static void sendEvents(Client broker, String topic, int status) {
         for (int i = 0; i < 8; i++) {
             broker.send("POST", topic + "/events?key=k" + i, "body", "Idempotency-Key", "" + i)

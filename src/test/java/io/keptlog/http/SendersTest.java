@@ -44,10 +44,11 @@ class SendersTest {
     int port;
 
     @BeforeAll
-    static void makeTopicsAndAToken(@LocalServerPort int port) throws IOException {
+    static void makeTopicsInboxesAndAToken(@LocalServerPort int port) throws IOException {
         Shell.Outcome pasted = PastedCommands.run(
                 "set -eu -o pipefail\n" + PastedCommands.of(DOCUMENT), directory, port, ServerProcess.ROOT);
         assertThat(pasted.exitCode()).as(pasted.output()).isZero();
+        PastedCommands.requireShown(DOCUMENT, pasted.output());
     }
 
     @Test
@@ -123,7 +124,7 @@ class SendersTest {
 
     @Test
     void aWebhookThatIsSentTwiceIsReadOnceWithItsSignature() throws IOException {
-        assertThat(python("id_from", SECRET)).isEqualTo("201\n200\n");
+        assertThat(python("attempt", SECRET)).isEqualTo("201\n200\n");
         assertThat(python("compare_digest", SECRET)).isEqualTo("msg_1 verified\n");
         assertThat(python("compare_digest", "whsec_" + Client.base64("another secret")))
                 .isEqualTo("msg_1 refused\n");
