@@ -1779,6 +1779,10 @@ paths:
               description: Up to 1 KiB. A key that is not plain text comes in Keptlog-Key-Base64.
               schema:
                 type: string
+            Keptlog-Lease-Expired:
+              description: As the member lease_expired.
+              schema:
+                type: boolean
             Keptlog-Lease-Ms:
               schema:
                 type: integer
@@ -2039,6 +2043,10 @@ paths:
                   type: string
                   description: "The pause before the messages come again, with its\
                     \ unit; at most 30d."
+                min_delay:
+                  type: string
+                  description: "Instead of delay: the pause is the longer of this\
+                    \ and the back-off."
                 offsets:
                   type: array
                   description: Some of the claim's messages. Default all.
@@ -2057,7 +2065,7 @@ paths:
                   - reject
                 reason:
                   type: string
-                  description: A dead letter keeps its first 255 bytes.
+                  description: The job keeps its first 255 bytes.
         description: "Optional, and JSON whatever its content type says."
       responses:
         "200":
@@ -2101,6 +2109,230 @@ paths:
         "507":
           $ref: "#/components/responses/Refused507"
       summary: Give up a claim
+      tags:
+      - Claims
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs:
+    get:
+      description: Needs poll_messages. They come by partition and offset. Messages
+        that only wait for a worker are not listed.
+      operationId: listJobs
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      - description: Default all five.
+        example: dead
+        in: query
+        name: state
+        schema:
+          $ref: "#/components/schemas/JobState"
+      - description: Only jobs with this key.
+        in: query
+        name: key
+        schema:
+          type: string
+      - description: "Only jobs whose reason contains this, in any case."
+        in: query
+        name: reason
+        schema:
+          type: string
+      - description: "A page has at most 1000 jobs, and ends after 16 MiB of payloads."
+        in: query
+        name: limit
+        schema:
+          type: integer
+          format: int64
+          default: 100
+          minimum: 1
+      - description: That of the previous page.
+        in: query
+        name: cursor
+        schema:
+          type: string
+      - description: base64 gives the exact bytes of every payload.
+        in: query
+        name: payload
+        schema:
+          type: string
+          enum:
+          - base64
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/JobPage"
+          description: "A page. It can be short, or empty, and still have a cursor."
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
+      summary: List the jobs that a group has not finished
+      tags:
+      - Claims
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/retry:
+    post:
+      description: "Needs manage_topic. Dead, retrying and scheduled jobs come now,\
+        \ to this group alone. Dead ones begin their count of deliveries anew."
+      operationId: retryJobs
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/JobChoice"
+        description: JSON whatever its content type says.
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/JobsDecided"
+          description: The decision is stored as the topic's consumer_offset_durability
+            says.
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Run jobs now
+      tags:
+      - Claims
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/skip:
+    post:
+      description: "Needs manage_topic; for scheduled jobs, poll_messages is enough.\
+        \ Running jobs are left alone."
+      operationId: skipJobs
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/JobChoice"
+        description: JSON whatever its content type says.
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/JobsDecided"
+          description: The decision is stored as the topic's consumer_offset_durability
+            says.
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Finish jobs without running them
       tags:
       - Claims
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/reset:
@@ -4936,6 +5168,10 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/EventGap"
+        lease_expired:
+          type: boolean
+          description: "Only if true: the one message of this claim comes alone, because\
+            \ a lease on it has run out."
         lease_ms:
           type: integer
           format: int64
@@ -5697,8 +5933,8 @@ components:
         delivery_count:
           type: integer
           format: int32
-          description: "Only in a claim: how often the event was delivered, including\
-            \ this time."
+          description: "Only in a claim or a job: how often the event was delivered,\
+            \ including this time."
         headers:
           type: object
           additionalProperties:
@@ -5907,10 +6143,31 @@ components:
           type: boolean
           description: False if a partition could not be asked in time; the counts
             may then be too low.
+        dead:
+          type: integer
+          format: int64
+          description: "Dead letters that nobody has retried or skipped, including\
+            \ the moved ones."
         dead_letters:
           type: integer
           format: int64
           description: Since the group was last reset.
+        done:
+          type: integer
+          format: int64
+          description: Acknowledged messages since the group was last reset.
+        failed:
+          type: integer
+          format: int64
+          description: "Deliveries that ended in a retry, a dead letter or an expired\
+            \ lease, in the same time."
+        held:
+          type: integer
+          format: int64
+          description: Jobs behind an earlier one of their key that is dead or retrying.
+        hindered:
+          type: boolean
+          description: Whether there is a hindrance in a partition.
         holds_back_retention:
           type: boolean
           description: Whether messages that are due for deletion are kept for it.
@@ -5966,6 +6223,10 @@ components:
           type: integer
           format: int64
           description: Messages that have failed and will come again.
+        scheduled:
+          type: integer
+          format: int64
+          description: Jobs that have never been due. They are not lag.
     GroupMembership:
       type: object
       properties:
@@ -5993,10 +6254,31 @@ components:
           type: boolean
           description: False if a partition could not be asked in time; the counts
             may then be too low.
+        dead:
+          type: integer
+          format: int64
+          description: "Dead letters that nobody has retried or skipped, including\
+            \ the moved ones."
         dead_letters:
           type: integer
           format: int64
           description: Since the group was last reset.
+        done:
+          type: integer
+          format: int64
+          description: Acknowledged messages since the group was last reset.
+        failed:
+          type: integer
+          format: int64
+          description: "Deliveries that ended in a retry, a dead letter or an expired\
+            \ lease, in the same time."
+        held:
+          type: integer
+          format: int64
+          description: Jobs behind an earlier one of their key that is dead or retrying.
+        hindered:
+          type: boolean
+          description: Whether there is a hindrance in a partition.
         holds_back_retention:
           type: boolean
           description: Whether messages that are due for deletion are kept for it.
@@ -6044,6 +6326,10 @@ components:
           type: integer
           format: int64
           description: Messages that have failed and will come again.
+        scheduled:
+          type: integer
+          format: int64
+          description: Jobs that have never been due. They are not lag.
         stream_id:
           type: integer
           format: int32
@@ -6069,10 +6355,31 @@ components:
           type: boolean
           description: False if a partition could not be asked in time; the counts
             may then be too low.
+        dead:
+          type: integer
+          format: int64
+          description: "Dead letters that nobody has retried or skipped, including\
+            \ the moved ones."
         dead_letters:
           type: integer
           format: int64
           description: Since the group was last reset.
+        done:
+          type: integer
+          format: int64
+          description: Acknowledged messages since the group was last reset.
+        failed:
+          type: integer
+          format: int64
+          description: "Deliveries that ended in a retry, a dead letter or an expired\
+            \ lease, in the same time."
+        held:
+          type: integer
+          format: int64
+          description: Jobs behind an earlier one of their key that is dead or retrying.
+        hindered:
+          type: boolean
+          description: Whether there is a hindrance in a partition.
         hindrance:
           type:
           - string
@@ -6105,6 +6412,10 @@ components:
           type: integer
           format: int64
           description: Messages that have failed and will come again.
+        scheduled:
+          type: integer
+          format: int64
+          description: Jobs that have never been due. They are not lag.
         stored_offset:
           type:
           - integer
@@ -6128,10 +6439,31 @@ components:
           type: boolean
           description: False if a partition could not be asked in time; the counts
             may then be too low.
+        dead:
+          type: integer
+          format: int64
+          description: "Dead letters that nobody has retried or skipped, including\
+            \ the moved ones."
         dead_letters:
           type: integer
           format: int64
           description: Since the group was last reset.
+        done:
+          type: integer
+          format: int64
+          description: Acknowledged messages since the group was last reset.
+        failed:
+          type: integer
+          format: int64
+          description: "Deliveries that ended in a retry, a dead letter or an expired\
+            \ lease, in the same time."
+        held:
+          type: integer
+          format: int64
+          description: Jobs behind an earlier one of their key that is dead or retrying.
+        hindered:
+          type: boolean
+          description: Whether there is a hindrance in a partition.
         holds_back_retention:
           type: boolean
           description: Whether messages that are due for deletion are kept for it.
@@ -6179,6 +6511,10 @@ components:
           type: integer
           format: int64
           description: Messages that have failed and will come again.
+        scheduled:
+          type: integer
+          format: int64
+          description: Jobs that have never been due. They are not lag.
     HeaderPart:
       type: object
       properties:
@@ -6265,6 +6601,96 @@ components:
           type: string
         reason:
           type: string
+    Job:
+      allOf:
+      - $ref: "#/components/schemas/Event"
+      - type: object
+        properties:
+          due:
+            type: string
+            format: date-time
+            description: When a scheduled or retrying job comes.
+          moved:
+            type: boolean
+            description: "Only if true: it is a dead letter that was copied to the\
+              \ dead_letter_topic."
+          reason:
+            type: string
+            description: Why it last failed.
+          state:
+            $ref: "#/components/schemas/JobState"
+          user:
+            type: string
+            description: Who has claimed a running job.
+        required:
+        - state
+      description: "An event with these members too. If its message was deleted, it\
+        \ has only its partition_id and offset beside them."
+    JobChoice:
+      type: object
+      description: "Either jobs, or state with key and reason if wanted."
+      example:
+        dry_run: true
+        state: dead
+      properties:
+        dry_run:
+          type: boolean
+          description: Only counts.
+        jobs:
+          type: array
+          items:
+            type: object
+            properties:
+              offset:
+                type: integer
+                format: int64
+              partition_id:
+                type: integer
+                format: int32
+            required:
+            - offset
+            - partition_id
+          maxItems: 1000
+          minItems: 1
+        key:
+          $ref: "#/components/schemas/EventValue"
+        reason:
+          type: string
+          description: "A part of the reason, in any case."
+        state:
+          $ref: "#/components/schemas/JobState"
+    JobPage:
+      type: object
+      properties:
+        cursor:
+          type: string
+          description: Absent behind the last page.
+        jobs:
+          type: array
+          items:
+            $ref: "#/components/schemas/Job"
+      required:
+      - jobs
+    JobState:
+      type: string
+      enum:
+      - running
+      - retrying
+      - scheduled
+      - held
+      - dead
+    JobsDecided:
+      type: object
+      properties:
+        count:
+          type: integer
+          format: int64
+        more:
+          type: boolean
+          description: "The call has ended after 10 s, before the last job. Call again."
+      required:
+      - count
+      - more
     KeptDepth:
       type: object
       description: What the partition's owner found when it checked the copies in

@@ -57,6 +57,7 @@ paths:
           headers:
             Keptlog-Claim-Id: {schema: {type: string}}
             Keptlog-Lease-Ms: {schema: {type: integer, format: int64}}
+            Keptlog-Lease-Expired: {description: As the member lease_expired., schema: {type: boolean}}
             Keptlog-Partition: {schema: {type: integer, format: int32}}
             Keptlog-Offset: {schema: {type: integer, format: int64}}
             Keptlog-Delivery-Count: {schema: {type: integer, format: int32}}
@@ -139,7 +140,8 @@ paths:
                 outcome: {type: string, enum: [retry, return, reject], description: "retry (default): counted, after the back-off. return: at once, not counted. reject: a dead letter now."}
                 offsets: {type: array, maxItems: 1000, items: {type: integer, format: int64, minimum: 0}, description: Some of the claim's messages. Default all.}
                 delay: {type: string, description: "The pause before the messages come again, with its unit; at most 30d."}
-                reason: {type: string, description: A dead letter keeps its first 255 bytes.}
+                min_delay: {type: string, description: "Instead of delay: the pause is the longer of this and the back-off."}
+                reason: {type: string, description: The job keeps its first 255 bytes.}
       responses:
         "200":
           description: The messages are released.
@@ -147,6 +149,58 @@ paths:
         "409":
           description: "claim_expired: the claim has ended, or somebody else has its messages. ack_out_of_order: an earlier message of the key is not acknowledged. Nothing was changed."
           content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs:
+    get:
+      operationId: listJobs
+      tags: [Claims]
+      summary: List the jobs that a group has not finished
+      description: >-
+        Needs poll_messages. They come by partition and offset. Messages that only wait for a worker are not listed.
+      parameters:
+        - {name: state, in: query, example: dead, description: Default all five., schema: {$ref: "#/components/schemas/JobState"}}
+        - {name: key, in: query, description: Only jobs with this key., schema: {type: string}}
+        - {name: reason, in: query, description: "Only jobs whose reason contains this, in any case.", schema: {type: string}}
+        - {name: limit, in: query, description: "A page has at most 1000 jobs, and ends after 16 MiB of payloads.", schema: {type: integer, format: int64, minimum: 1, default: 100}}
+        - {name: cursor, in: query, description: That of the previous page., schema: {type: string}}
+        - {name: payload, in: query, description: base64 gives the exact bytes of every payload., schema: {type: string, enum: [base64]}}
+      responses:
+        "200":
+          description: A page. It can be short, or empty, and still have a cursor.
+          content: {application/json: {schema: {$ref: "#/components/schemas/JobPage"}}}
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/retry:
+    post:
+      operationId: retryJobs
+      tags: [Claims]
+      summary: Run jobs now
+      description: >-
+        Needs manage_topic. Dead, retrying and scheduled jobs come now, to this group alone. Dead ones begin their count of deliveries anew.
+      requestBody:
+        required: true
+        description: JSON whatever its content type says.
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/JobChoice"}
+      responses:
+        "200":
+          description: The decision is stored as the topic's consumer_offset_durability says.
+          content: {application/json: {schema: {$ref: "#/components/schemas/JobsDecided"}}}
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/skip:
+    post:
+      operationId: skipJobs
+      tags: [Claims]
+      summary: Finish jobs without running them
+      description: >-
+        Needs manage_topic; for scheduled jobs, poll_messages is enough. Running jobs are left alone.
+      requestBody:
+        required: true
+        description: JSON whatever its content type says.
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/JobChoice"}
+      responses:
+        "200":
+          description: The decision is stored as the topic's consumer_offset_durability says.
+          content: {application/json: {schema: {$ref: "#/components/schemas/JobsDecided"}}}
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/blocked/{partition_id}/{offset}/retry:
     post:
       operationId: retryBlockedMessage
@@ -634,8 +688,51 @@ components:
         claim_id: {type: string}
         partition_id: {type: integer, format: int32}
         lease_ms: {type: integer, format: int64}
+        lease_expired: {type: boolean, description: "Only if true: the one message of this claim comes alone, because a lease on it has run out."}
         events: {type: array, items: {$ref: "#/components/schemas/Event"}}
         gaps: {type: array, items: {$ref: "#/components/schemas/EventGap"}}
+    JobState: {type: string, enum: [running, retrying, scheduled, held, dead]}
+    JobPage:
+      type: object
+      required: [jobs]
+      properties:
+        jobs: {type: array, items: {$ref: "#/components/schemas/Job"}}
+        cursor: {type: string, description: Absent behind the last page.}
+    Job:
+      description: An event with these members too. If its message was deleted, it has only its partition_id and offset beside them.
+      allOf:
+        - {$ref: "#/components/schemas/Event"}
+        - type: object
+          required: [state]
+          properties:
+            state: {$ref: "#/components/schemas/JobState"}
+            due: {type: string, format: date-time, description: When a scheduled or retrying job comes.}
+            reason: {type: string, description: Why it last failed.}
+            user: {type: string, description: Who has claimed a running job.}
+            moved: {type: boolean, description: "Only if true: it is a dead letter that was copied to the dead_letter_topic."}
+    JobChoice:
+      type: object
+      description: Either jobs, or state with key and reason if wanted.
+      example: {"state": "dead", "dry_run": true}
+      properties:
+        jobs:
+          type: array
+          minItems: 1
+          maxItems: 1000
+          items:
+            type: object
+            required: [partition_id, offset]
+            properties: {partition_id: {type: integer, format: int32}, offset: {type: integer, format: int64}}
+        state: {$ref: "#/components/schemas/JobState"}
+        key: {$ref: "#/components/schemas/EventValue"}
+        reason: {type: string, description: "A part of the reason, in any case."}
+        dry_run: {type: boolean, description: Only counts.}
+    JobsDecided:
+      type: object
+      required: [count, more]
+      properties:
+        count: {type: integer, format: int64}
+        more: {type: boolean, description: "The call has ended after 10 s, before the last job. Call again."}
     ClaimReceipt:
       type: object
       required: [partition_id, messages, durability, stored_in, copies]
@@ -677,7 +774,7 @@ components:
         data: {description: "The payload, if it is valid JSON and has a JSON content type."}
         text: {type: string, description: Any other payload in UTF-8.}
         base64: {type: string, format: byte, description: Any other payload.}
-        delivery_count: {type: integer, format: int32, description: "Only in a claim: how often the event was delivered, including this time."}
+        delivery_count: {type: integer, format: int32, description: "Only in a claim or a job: how often the event was delivered, including this time."}
     EventValue:
       description: Text, or an object for bytes that are not UTF-8. At most 8192 bytes.
       oneOf:

@@ -1,28 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import io.keptlog.domain.claims.Copy;
+import java.util.List;
+
 /** One change of a {@link ClaimState}. It holds results, not differences, so applying it twice does no harm. */
 sealed interface Change {
     /** These messages are acknowledged, passed as dead letters, or gone. */
     record Finished(OffsetRuns offsets) implements Change {}
 
     /**
-     * The new condition of messages that were delivered and are not finished.
+     * The new condition of messages that were delivered or retried, and are not finished.
      *
+     * @param phase waiting, running or dead; one that waits with a pause is paused
      * @param alone whether they come one to a claim
      * @param claim the {@link Claim#mark} of their last claim
      * @param pauseMillis until they can be claimed
-     * @param reason why they are dead letters; else empty
+     * @param reason why they have failed; else empty
      */
     record Marked(
-            OffsetRuns offsets,
-            Message.Phase phase,
-            int deliveries,
-            boolean alone,
-            int claim,
-            long pauseMillis,
-            String reason)
-            implements Change {}
+            OffsetRuns offsets, Phase phase, int deliveries, boolean alone, int claim, long pauseMillis, String reason)
+            implements Change {
+        Phase resultingPhase() {
+            return phase == Phase.WAITING && pauseMillis > 0 ? Phase.PAUSED : phase;
+        }
+    }
 
     /** A claim as it is now. If it is open, its lease begins when this change is applied. */
     record Claim(long token, int userId, long leaseMillis, OffsetRuns offsets, OffsetRuns released, boolean open)
@@ -58,4 +60,24 @@ sealed interface Change {
     }
 
     record Counts(long deadLetters, int deadInARow, long lost) implements Change {}
+
+    /** A change that only {@link io.keptlog.storage.Format#JOBS} has. Before that format is in use it is not stored, and a replay does without it. */
+    sealed interface OfJobs extends Change {}
+
+    /** A change that the log and the clock would lead to again. It is stored with the next other change, because that may depend on it. */
+    sealed interface Derived extends OfJobs {}
+
+    /** What the log says of some messages, as {@link JobCodec} packs it. */
+    record Read(byte[] jobs) implements Derived {}
+
+    /** The pauses and schedules up to this Unix time have ended. */
+    record Due(long wallMillis) implements Derived {}
+
+    /** From this offset on, the untouched jobs must be read again, and the group has this delay. */
+    record Unread(long fromOffset, long delayMillis) implements Derived {}
+
+    /** These dead letters were copied, in the order of their offsets. */
+    record Moved(OffsetRuns offsets, List<Copy> copies) implements OfJobs {}
+
+    record Totals(long done, long failed) implements OfJobs {}
 }

@@ -3,6 +3,7 @@ package io.keptlog.claims;
 
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
+import io.keptlog.domain.claims.Copy;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -16,12 +17,18 @@ import java.util.List;
  *
  * <pre>
  * 1 finished  offsets
- * 2 marked    offsets, phase (0 waiting, 1 claimed, 2 dead), deliveries, alone, claim (4 bytes), pause, reason
+ * 2 marked    offsets, phase (0 waiting, 1 running, 2 dead), deliveries, alone, claim (4 bytes), pause, reason
  * 3 claim     token (8 bytes), user, lease, offsets, released offsets, open
  * 4 ended     token (8 bytes)
  * 5 guard     lease, boot id
  * 6 counts    dead letters, of these in a row, lost messages
  * 7 released  token (8 bytes), offsets
+ * 8           begins a body that is a page of a snapshot; see {@link JobCodec}
+ * 9 read      such a page, with its length
+ * 10 due      time
+ * 11 unread   offset, the group's delay
+ * 12 moved    offsets, and for each the topic, partition, incarnation and offset of its copy
+ * 13 totals   done, failed
  * </pre>
  */
 final class ChangeCodec {
@@ -32,8 +39,11 @@ final class ChangeCodec {
     private static final int GUARD = 5;
     private static final int COUNTS = 6;
     private static final int RELEASED = 7;
-    private static final List<Message.Phase> PHASES =
-            List.of(Message.Phase.WAITING, Message.Phase.CLAIMED, Message.Phase.DEAD);
+    private static final int READ = 9;
+    private static final int DUE = 10;
+    private static final int UNREAD = 11;
+    private static final int MOVED = 12;
+    private static final int TOTALS = 13;
     private static final int BUFFER_BYTES = 128;
 
     private ChangeCodec() {}
@@ -70,7 +80,7 @@ final class ChangeCodec {
             case Change.Marked c -> {
                 out.writeUInt32NoTag(MARKED);
                 write(out, c.offsets());
-                out.writeUInt32NoTag(PHASES.indexOf(c.phase()));
+                out.writeUInt32NoTag(c.phase().stored());
                 out.writeUInt32NoTag(c.deliveries());
                 out.writeBoolNoTag(c.alone());
                 out.writeFixed32NoTag(c.claim());
@@ -106,7 +116,52 @@ final class ChangeCodec {
                 out.writeUInt32NoTag(c.deadInARow());
                 out.writeUInt64NoTag(c.lost());
             }
+            case Change.Read c -> {
+                out.writeUInt32NoTag(READ);
+                out.writeByteArrayNoTag(c.jobs());
+            }
+            case Change.Due c -> {
+                out.writeUInt32NoTag(DUE);
+                out.writeUInt64NoTag(c.wallMillis());
+            }
+            case Change.Unread c -> {
+                out.writeUInt32NoTag(UNREAD);
+                out.writeUInt64NoTag(c.fromOffset());
+                out.writeUInt64NoTag(c.delayMillis());
+            }
+            case Change.Moved c -> {
+                out.writeUInt32NoTag(MOVED);
+                write(out, c.offsets());
+                for (Copy copy : c.copies()) {
+                    write(out, copy.place());
+                    out.writeUInt64NoTag(copy.offset());
+                }
+            }
+            case Change.Totals c -> {
+                out.writeUInt32NoTag(TOTALS);
+                out.writeUInt64NoTag(c.done());
+                out.writeUInt64NoTag(c.failed());
+            }
         }
+    }
+
+    static void write(CodedOutputStream out, Copy.Place place) throws IOException {
+        out.writeUInt32NoTag(place.topicId());
+        out.writeUInt32NoTag(place.partitionId());
+        out.writeUInt64NoTag(place.incarnation());
+    }
+
+    static Copy.Place place(CodedInputStream in) throws IOException {
+        return new Copy.Place(in.readUInt32(), in.readUInt32(), in.readUInt64());
+    }
+
+    private static Change moved(CodedInputStream in) throws IOException {
+        OffsetRuns offsets = offsets(in);
+        var copies = new ArrayList<Copy>();
+        for (int left = offsets.toArray().length; left > 0; left--) {
+            copies.add(new Copy(place(in), in.readUInt64()));
+        }
+        return new Change.Moved(offsets, copies);
     }
 
     private static void write(CodedOutputStream out, OffsetRuns offsets) throws IOException {
@@ -140,7 +195,7 @@ final class ChangeCodec {
             case FINISHED -> new Change.Finished(offsets(in));
             case MARKED -> new Change.Marked(
                     offsets(in),
-                    PHASES.get(in.readUInt32()),
+                    Phase.of(in.readUInt32()),
                     in.readUInt32(),
                     in.readBool(),
                     in.readFixed32(),
@@ -152,6 +207,11 @@ final class ChangeCodec {
             case RELEASED -> new Change.Released(in.readFixed64(), offsets(in));
             case GUARD -> new Change.Guard(in.readUInt64(), in.readString());
             case COUNTS -> new Change.Counts(in.readUInt64(), in.readUInt32(), in.readUInt64());
+            case READ -> new Change.Read(in.readByteArray());
+            case DUE -> new Change.Due(in.readUInt64());
+            case UNREAD -> new Change.Unread(in.readUInt64(), in.readUInt64());
+            case MOVED -> moved(in);
+            case TOTALS -> new Change.Totals(in.readUInt64(), in.readUInt64());
             default -> throw new IOException("unknown type of change " + type);
         };
     }

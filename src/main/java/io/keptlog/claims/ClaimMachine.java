@@ -5,48 +5,51 @@ import io.keptlog.claims.Change.Claim;
 import io.keptlog.claims.Change.Counts;
 import io.keptlog.claims.Change.Guard;
 import io.keptlog.claims.Change.Marked;
-import io.keptlog.claims.Message.Phase;
+import io.keptlog.claims.Change.Totals;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
+import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.Decided;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.JobCounts;
 import io.keptlog.domain.claims.Progress;
 import io.keptlog.domain.claims.Progress.DeadLetter;
-import io.keptlog.domain.message.Slice.Gap;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
-import java.util.LinkedHashSet;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.random.RandomGenerator;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The rules of claims for one group in one partition. It does no I/O and reads no clock: its owner calls {@link #advance} before each step, tells it what
- * the log holds, and stores {@link #takeChanges} before it answers. A call that throws has changed nothing. Not thread-safe.
+ * The rules of claims for one group in one partition. It does no I/O and reads no clock: its owner calls {@link #advance} before each step, tells its
+ * {@link #intake} what the log holds, and stores its {@link #changes} before it answers. A call that throws has changed nothing. Not thread-safe.
  */
 final class ClaimMachine {
-    /** Unfinished messages that the group keeps in memory. At this limit and the next two, new messages wait and retries go on. */
-    static final int WINDOW_MAX = 100_000;
-    /** Acknowledged ranges above the stored offset. */
-    static final int RANGES_MAX = 10_000;
-
     static final int OPEN_CLAIMS_MAX = 1_000;
+    /** The leases of replayed claims begin with the first call of a worker, or else after this time. So no worker loses its claim to a closed port. */
+    static final long LEASES_BEGIN_MILLIS = 60_000;
 
+    private static final String LEASE_RAN_OUT = "the lease ran out";
     private static final int LISTED_MAX = 10;
-    private static final int GAPS_MAX = 100;
+    private static final int DECIDED_AT_ONCE_MAX = 5_000;
     private static final double JITTER = 0.2;
-    /** An append time that lies further ahead comes from a wrong clock, and does not delay its message. */
-    private static final long AHEAD_MAX_MILLIS = 5 * 60_000;
+    /** If the two clocks part by more than this between two steps, somebody has set the wall clock. */
+    private static final long CLOCK_SET_MILLIS = 1_000;
 
-    private static final long KEY_OF_PARTITION = 1;
+    final Changes changes;
+    final Intake intake;
 
     private final ClaimState state;
     private final Window window;
@@ -55,19 +58,30 @@ final class ClaimMachine {
     /** After a crash of the machine, claims that are not on record may run until then. */
     private final long heldUntilMillis;
 
-    private final List<Change> changes = new ArrayList<>();
-    private final List<Gap> gaps = new ArrayList<>();
     private GroupOptions options;
     private Now now;
     /** The longest lease that this machine has put into a guard. */
     private long guardedMillis;
-    /** When the delay of the newest indexed message ends. Later messages are not due before it. */
-    private long delayedUntilMillis;
+    /** 0 once a worker has called. */
+    private long leasesBeginMillis;
 
-    /** @param bootId of this machine, empty if it is unknown; null if no claim is answered before it is on record for good */
-    ClaimMachine(ClaimState state, GroupOptions options, @Nullable String bootId, RandomGenerator random, Now now) {
+    private boolean pausesShifted;
+
+    /**
+     * @param storesJobs as for {@link Changes}
+     * @param bootId of this machine, empty if it is unknown; null if no claim is answered before it is on record for good
+     */
+    ClaimMachine(
+            ClaimState state,
+            GroupOptions options,
+            boolean storesJobs,
+            @Nullable String bootId,
+            RandomGenerator random,
+            Now now) {
         this.state = state;
         this.window = state.window;
+        this.changes = new Changes(state, storesJobs);
+        this.intake = new Intake(state, changes, options, now);
         this.options = options;
         this.bootId = bootId;
         this.random = random;
@@ -75,6 +89,8 @@ final class ClaimMachine {
         Guard guard = state.guard();
         boolean sameBoot = !guard.bootId().isEmpty() && guard.bootId().equals(bootId);
         this.heldUntilMillis = guard.leaseMillis() == 0 || sameBoot ? 0 : now.millis() + guard.leaseMillis() + 1;
+        this.leasesBeginMillis = now.millis() + LEASES_BEGIN_MILLIS;
+        state.claims.beginLeases(leasesBeginMillis);
     }
 
     ClaimState state() {
@@ -86,126 +102,77 @@ final class ClaimMachine {
         return heldUntilMillis;
     }
 
-    /** Whether the window was built for these options. If not, a new machine must take over. */
-    boolean suits(GroupOptions other) {
+    /** Whether the window was built for these options and this format. If not, a new machine must take over. */
+    boolean suits(GroupOptions other, boolean storesJobs) {
         return other.order() == options.order()
-                && other.delayMillis() == options.delayMillis()
-                && other.startMicros() == options.startMicros();
+                && other.startMicros() == options.startMicros()
+                && storesJobs == changes.storesJobs();
     }
 
     private void change(Change change) {
-        state.apply(change, now.millis(), 0);
-        changes.add(change);
+        changes.make(change, now);
     }
 
-    /** The changes since the last call. */
-    List<Change> takeChanges() {
-        List<Change> taken = List.copyOf(changes);
-        changes.clear();
-        return taken;
-    }
-
-    /** Sets the time, and ends the claims whose lease has run out. Their messages come again at once, one to a claim. */
-    void advance(Now time, GroupOptions current) {
+    /** Sets the time, wakes the jobs whose time has come, and ends the claims whose lease has run out. Their jobs come again at once, one to a claim. */
+    void advance(Now time, GroupOptions current, boolean shortOfMemory) {
+        long setByMillis = (time.wallMillis() - now.wallMillis()) - (time.millis() - now.millis());
+        if (Math.abs(setByMillis) > CLOCK_SET_MILLIS && window.count(Tally.RETRYING) > 0) {
+            window.shiftPauses(setByMillis);
+            pausesShifted = true;
+        }
         now = time;
         options = current;
+        intake.advance(time, current, shortOfMemory);
+        if (window.nextDueMillis() <= now.wallMillis()) {
+            change(new Change.Due(now.wallMillis()));
+        }
         for (Claim claim = state.claims.expired(now.millis());
                 claim != null;
                 claim = state.claims.expired(now.millis())) {
+            List<Job> jobs = held(claim);
             mark(
-                    held(claim),
-                    m -> m.deliveries >= options.maxDeliveries()
-                            ? dead(m, "the lease ran out")
-                            : waiting(m, m.deliveries, true, 0));
+                    jobs,
+                    job -> job.deliveries >= options.maxDeliveries()
+                            ? dead(job, LEASE_RAN_OUT)
+                            : waiting(job, job.deliveries, true, 0, LEASE_RAN_OUT));
+            count(0, jobs.size());
             change(new Change.Ended(claim.token()));
         }
         state.claims.forgetOld(now.millis());
     }
 
+    /** Whether pauses were moved along with the wall clock since the last call. Only a snapshot stores that. */
+    boolean takePausesShifted() {
+        boolean shifted = pausesShifted;
+        pausesShifted = false;
+        return shifted;
+    }
+
+    /** Workers can reach the group. */
+    void workerCalls() {
+        if (now.millis() < leasesBeginMillis) {
+            state.claims.beginLeases(now.millis());
+        }
+        leasesBeginMillis = 0;
+    }
+
     /** When something can become claimable without a call or an append. */
     long nextEventMillis() {
-        return Stream.of(state.claims.nextExpiryMillis(), window.nextDueMillis(), heldUntilMillis, delayedUntilMillis)
+        long dueMillis = window.nextDueMillis() == Long.MAX_VALUE ? 0 : window.nextDueMillis();
+        long wallToMonotonic = now.millis() - now.wallMillis();
+        return Stream.of(
+                        state.claims.nextExpiryMillis(),
+                        heldUntilMillis,
+                        dueMillis + wallToMonotonic,
+                        intake.delayedUntilMillis() + wallToMonotonic)
                 .filter(at -> at > now.millis())
                 .min(Comparator.naturalOrder())
                 .orElse(Long.MAX_VALUE);
     }
 
-    // --- what the log holds ---
-
-    /** The offset at which the log must be read next. */
-    long nextToIndex() {
-        window.skipTo(state.unfinishedFrom(window.indexedEnd()));
-        return window.indexedEnd();
-    }
-
-    /**
-     * How many more messages the machine wants to hear of.
-     *
-     * @param windowMax the limit of the window now, which is lower when memory is short
-     */
-    int room(int windowMax) {
-        if (nextToIndex() < state.end()) {
-            // The window held all of these before.
-            return (int) Math.min(state.end() - nextToIndex(), WINDOW_MAX);
-        }
-        return state.finishedRanges() >= RANGES_MAX || delayedUntilMillis > now.millis()
-                ? 0
-                : Math.max(0, windowMax - window.size());
-    }
-
-    /** @param keyHash {@link Message#NO_KEY} if the message has no key */
-    void index(long offset, long keyHash, int payloadBytes, long appendMillis) {
-        if (state.isFinished(offset)) {
-            return;
-        }
-        long dueMillis = 0;
-        long ageMillis = now.wallMillis() - appendMillis;
-        if (options.delayMillis() > Math.max(0, ageMillis) && ageMillis > -AHEAD_MAX_MILLIS) {
-            dueMillis = now.millis() + options.delayMillis() - ageMillis + 1;
-            delayedUntilMillis = dueMillis;
-        }
-        long key =
-                switch (options.order()) {
-                    case KEY -> keyHash;
-                    case PARTITION -> KEY_OF_PARTITION;
-                    case NONE -> Message.NO_KEY;
-                };
-        window.index(offset, key, payloadBytes, dueMillis);
-    }
-
-    /**
-     * The log no longer has these messages. The next claim tells its worker.
-     *
-     * @return how many of them the group had not finished
-     */
-    long missing(Gap gap) {
-        long lost = state.unfinishedBetween(gap.fromOffset(), gap.toOffset());
-        if (lost > 0) {
-            change(new Change.Finished(OffsetRuns.range(gap.fromOffset(), gap.toOffset())));
-            change(new Counts(
-                    state.counts().deadLetters(),
-                    state.counts().deadInARow(),
-                    state.counts().lost() + lost));
-            report(gap);
-        }
-        return lost;
-    }
-
-    /** The messages before the end of the gap that wait for a claim, as gaps of their own. Those that a worker has are left to it. */
-    List<Gap> waitingBefore(Gap gap) {
-        OffsetRuns gone = OffsetRuns.of(window.all()
-                .takeWhile(m -> m.offset < gap.toOffset())
-                .filter(m -> m.phase == Phase.WAITING)
-                .mapToLong(m -> m.offset)
-                .toArray());
-        return IntStream.range(0, gone.runs())
-                .mapToObj(run -> new Gap(gone.from(run), gone.to(run), gap.reason()))
-                .toList();
-    }
-
-    void report(Gap gap) {
-        if (gaps.size() < GAPS_MAX) {
-            gaps.add(gap);
+    private void count(int done, int failed) {
+        if (done + failed > 0) {
+            change(new Totals(state.totals().done() + done, state.totals().failed() + failed));
         }
     }
 
@@ -235,34 +202,44 @@ final class ClaimMachine {
     }
 
     Window.Pick pick(int maxMessages, long maxBytes) {
-        long below = state.finishedRanges() >= RANGES_MAX ? state.end() : Long.MAX_VALUE;
-        return window.pick(maxMessages, maxBytes, below, this::comesAlone, now.millis());
+        return window.pick(maxMessages, maxBytes, this::comesAlone);
     }
 
-    /** Also the last delivery comes alone, so that a batch that fails again and again leaves only its bad message as a dead letter. */
-    private boolean comesAlone(Message message) {
-        return message.alone || (message.deliveries > 0 && message.deliveries + 1 >= options.maxDeliveries());
+    /** Also the last delivery comes alone, so that a batch that fails again and again leaves only its bad job as a dead letter. */
+    private boolean comesAlone(Job job) {
+        return job.alone || (job.deliveries > 0 && job.deliveries + 1 >= options.maxDeliveries());
     }
 
-    /** @param messages from {@link #pick}, not empty */
-    Grant claim(List<Message> messages, int userId, long leaseMillis) {
+    /** @param jobs from {@link #pick}, not empty */
+    Grant claim(List<Job> jobs, int userId, long leaseMillis) {
         long token;
         do {
             token = random.nextLong();
-        } while ((int) token == 0 || state.claims.get(token) != null);
-        long[] offsets = messages.stream().mapToLong(m -> m.offset).toArray();
+        } while ((int) token == 0 || (int) token == Job.BY_OPERATOR || state.claims.get(token) != null);
+        long[] offsets = jobs.stream().mapToLong(job -> job.offset).toArray();
+        int[] deliveries = jobs.stream().mapToInt(job -> job.deliveries + 1).toArray();
+        Map<Long, Copy> copies = new HashMap<>();
+        for (Job job : jobs) {
+            if (job.copy != null) {
+                copies.put(job.offset, job.copy);
+            }
+        }
+        Job first = jobs.getFirst();
+        // Only an expired lease and an operator's retry of a single dead letter make a job come alone.
+        boolean leaseExpired = first.alone && (first.claim != Job.BY_OPERATOR || first.reason.equals(LEASE_RAN_OUT));
         var claim = new Claim(token, userId, leaseMillis, OffsetRuns.of(offsets), OffsetRuns.NONE, true);
         guard(leaseMillis);
-        mark(messages, m -> new Marked(OffsetRuns.NONE, Phase.CLAIMED, m.deliveries + 1, m.alone, claim.mark(), 0, ""));
+        mark(
+                jobs,
+                job -> new Marked(OffsetRuns.NONE, Phase.RUNNING, job.deliveries + 1, job.alone, claim.mark(), 0, ""));
         change(claim);
-        var grant = new Grant(
+        return new Grant(
                 token,
                 leaseMillis,
                 offsets,
-                messages.stream().mapToInt(m -> m.deliveries).toArray(),
-                List.copyOf(gaps));
-        gaps.clear();
-        return grant;
+                deliveries,
+                intake.takeGaps(),
+                leaseExpired || !copies.isEmpty() ? new Grant.Past(leaseExpired, copies) : null);
     }
 
     private void guard(long leaseMillis) {
@@ -288,12 +265,26 @@ final class ClaimMachine {
 
     // --- what a worker says ---
 
-    /** The keys of the messages before this offset must be indexed before the claim is acknowledged or released. */
-    long indexNeededFor(long token) {
+    /** The log must be read up to this offset before the claim is acknowledged or released. Only records of an earlier format lack keys. */
+    long readingNeededFor(long token) {
         Claim claim = state.claims.get(token);
-        return claim == null || options.order() == GroupOptions.Order.NONE
-                ? 0
-                : claim.offsets().end();
+        if (claim == null || options.order() == GroupOptions.Order.NONE || window.count(Tally.UNREAD) == 0) {
+            return 0;
+        }
+        boolean unread = Arrays.stream(claim.offsets().toArray())
+                .mapToObj(window::get)
+                .anyMatch(job -> job != null && !job.read);
+        return unread ? claim.offsets().end() : 0;
+    }
+
+    /** The same for all open claims, which an operator's decision can touch. */
+    long readingNeededForAll() {
+        return state.claims
+                .all()
+                .filter(Claim::open)
+                .mapToLong(claim -> readingNeededFor(claim.token()))
+                .max()
+                .orElse(0);
     }
 
     /** @return how many messages the call was about */
@@ -301,27 +292,28 @@ final class ClaimMachine {
         Claim claim = find(call.token(), call.userId());
         OffsetRuns named = call.offsets() != null ? named(claim, call.offsets()) : unreleased(claim);
         long[] offsets = named.toArray();
-        boolean news = false;
+        var news = new ArrayList<Job>(offsets.length);
         for (long offset : offsets) {
-            Message message = window.get(offset);
-            if (message == null) {
+            Job job = window.get(offset);
+            if (job == null || job.phase == Phase.MOVED) {
                 continue;
             }
-            news = true;
-            if (message.claim != claim.mark()) {
+            news.add(job);
+            if (job.claim != claim.mark()) {
                 throw expired("Message " + offset
                         + " was claimed again after this claim had lost it. Nothing was acknowledged.");
             }
-            if (message.before != null && !named.contains(message.before.offset)) {
+            if (job.before != Job.NONE && !named.contains(job.before)) {
                 throw new KeptlogException(
                         ErrorCode.ACK_OUT_OF_ORDER,
-                        "Message " + offset + " cannot be acknowledged before message " + message.before.offset
+                        "Message " + offset + " cannot be acknowledged before message " + job.before
                                 + ", because the group keeps their order. Nothing was acknowledged.",
                         "offsets");
             }
         }
-        if (news) {
-            change(new Change.Finished(named));
+        if (!news.isEmpty()) {
+            change(new Change.Finished(OffsetRuns.of(news.stream())));
+            count(news.size(), 0);
             endDeadRow();
             endIfEmpty(claim);
         }
@@ -365,58 +357,63 @@ final class ClaimMachine {
             }
             return 0;
         }
-        List<Message> messages =
-                held(claim).stream().filter(m -> named.contains(m.offset)).toList();
-        if (messages.isEmpty()) {
+        List<Job> jobs =
+                held(claim).stream().filter(job -> named.contains(job.offset)).toList();
+        if (jobs.isEmpty()) {
             return 0;
         }
         double jitter = 1 + JITTER * random.nextDouble();
-        mark(messages, m -> released(m, call, jitter));
         // A dead letter that leaves the partition does not hold its successors back.
-        returnSuccessors(
-                claim,
-                messages,
-                messages.stream()
-                        .filter(m -> m.phase != Phase.DEAD || options.blocks())
-                        .toList());
-        return messages.size();
+        List<Job> comingAgain = jobs.stream()
+                .filter(job -> options.blocks() || released(job, call, jitter).phase() != Phase.DEAD)
+                .toList();
+        mark(jobs, job -> released(job, call, jitter));
+        count(0, call.outcome() == Outcome.RETURN ? 0 : jobs.size());
+        returnSuccessors(claim, jobs, comingAgain);
+        return jobs.size();
     }
 
-    private Marked released(Message message, ClaimCall.Release call, double jitter) {
-        Long delayMillis = call.delayMillis();
-        if (call.outcome() == Outcome.RETURN) {
-            return waiting(message, message.deliveries - 1, message.alone, Objects.requireNonNullElse(delayMillis, 0L));
-        }
+    private Marked released(Job job, ClaimCall.Release call, double jitter) {
         if (call.outcome() == Outcome.REJECT) {
-            return dead(message, Objects.requireNonNullElse(call.reason(), "rejected"));
+            return dead(job, Objects.requireNonNullElse(call.reason(), "rejected"));
         }
-        if (message.deliveries >= options.maxDeliveries()) {
-            return dead(message, Objects.requireNonNullElse(call.reason(), "the last delivery failed"));
+        boolean counts = call.outcome() == Outcome.RETRY;
+        if (counts && job.deliveries >= options.maxDeliveries()) {
+            return dead(job, Objects.requireNonNullElse(call.reason(), "the last delivery failed"));
         }
-        double backoff = Math.min(
-                (double) options.backoffMaxMillis(),
-                Math.scalb((double) options.backoffMillis(), message.deliveries - 1));
+        long backoffMillis = (long) (jitter
+                * Math.min(
+                        (double) options.backoffMaxMillis(),
+                        Math.scalb((double) options.backoffMillis(), job.deliveries - 1)));
+        Long minDelayMillis = call.minDelayMillis();
+        long pauseMillis = minDelayMillis != null
+                ? Math.max(minDelayMillis, backoffMillis)
+                : Objects.requireNonNullElse(call.delayMillis(), counts ? backoffMillis : 0L);
         return waiting(
-                message,
-                message.deliveries,
-                message.alone,
-                delayMillis != null ? delayMillis : (long) (backoff * jitter));
+                job,
+                counts ? job.deliveries : job.deliveries - 1,
+                job.alone,
+                pauseMillis,
+                Objects.requireNonNullElse(call.reason(), ""));
     }
 
-    /** Takes the later messages of the same keys from the claim, uncounted: they must wait for those that come again. */
-    private void returnSuccessors(Claim claim, List<Message> released, List<Message> comingAgain) {
-        var successors = new LinkedHashSet<Message>();
-        for (Message message : comingAgain) {
-            Message next = message.after;
-            while (next != null && next.offset < claim.offsets().end() && successors.add(next)) {
-                next = next.after;
+    /** Takes the later jobs of the same keys from the claim, uncounted: they must wait for those that come again. */
+    private void returnSuccessors(Claim claim, List<Job> released, List<Job> comingAgain) {
+        var visited = new HashSet<Long>();
+        var successors = new TreeMap<Long, Job>();
+        for (Job job : comingAgain) {
+            // The jobs of a key that a claim got were neighbours in their chain.
+            long offset = job.after;
+            while (claim.offsets().contains(offset) && visited.add(offset)) {
+                Job next = Objects.requireNonNull(window.get(offset));
+                if (holds(claim, next)) {
+                    successors.put(offset, next);
+                }
+                offset = next.after;
             }
         }
-        successors.removeIf(m -> !holds(claim, m));
-        mark(List.copyOf(successors), m -> waiting(m, m.deliveries - 1, m.alone, 0));
-        var gone = OffsetRuns.of(Stream.concat(released.stream(), successors.stream())
-                .mapToLong(m -> m.offset)
-                .toArray());
+        mark(List.copyOf(successors.values()), job -> waiting(job, job.deliveries - 1, job.alone, 0, ""));
+        var gone = OffsetRuns.of(Stream.concat(released.stream(), successors.values().stream()));
         if (!gone.isEmpty()) {
             change(new Change.Released(claim.token(), gone));
             endIfEmpty(claim);
@@ -459,19 +456,19 @@ final class ClaimMachine {
         return OffsetRuns.of(offsets.stream().mapToLong(Long::longValue).toArray());
     }
 
-    private List<Message> held(Claim claim) {
-        var held = new ArrayList<Message>();
+    private List<Job> held(Claim claim) {
+        var held = new ArrayList<Job>();
         for (long offset : claim.offsets().toArray()) {
-            Message message = window.get(offset);
-            if (message != null && holds(claim, message)) {
-                held.add(message);
+            Job job = window.get(offset);
+            if (job != null && holds(claim, job)) {
+                held.add(job);
             }
         }
         return held;
     }
 
-    private static boolean holds(Claim claim, Message message) {
-        return message.phase == Phase.CLAIMED && message.claim == claim.mark();
+    private static boolean holds(Claim claim, Job job) {
+        return job.phase == Phase.RUNNING && job.claim == claim.mark();
     }
 
     private void endIfEmpty(Claim claim) {
@@ -480,93 +477,183 @@ final class ClaimMachine {
         }
     }
 
-    private static Marked waiting(Message message, int deliveries, boolean alone, long pauseMillis) {
-        return new Marked(OffsetRuns.NONE, Phase.WAITING, deliveries, alone, message.claim, pauseMillis, "");
+    private static Marked waiting(Job job, int deliveries, boolean alone, long pauseMillis, String reason) {
+        return new Marked(OffsetRuns.NONE, Phase.WAITING, deliveries, alone, job.claim, pauseMillis, reason);
     }
 
-    private static Marked dead(Message message, String reason) {
-        return new Marked(OffsetRuns.NONE, Phase.DEAD, message.deliveries, true, message.claim, 0, reason);
+    private static Marked dead(Job job, String reason) {
+        return new Marked(OffsetRuns.NONE, Phase.DEAD, job.deliveries, true, job.claim, 0, reason);
     }
 
-    private void mark(List<Message> messages, Function<Message, Marked> condition) {
-        int deadBefore = state.dead.size();
-        ClaimState.marks(messages.stream(), condition).forEach(this::change);
-        int died = state.dead.size() - deadBefore;
+    private void mark(List<Job> jobs, Function<Job, Marked> condition) {
+        int died = 0;
+        for (Marked marked : ClaimState.marks(jobs.stream(), job -> legal(job, condition.apply(job)))) {
+            change(marked);
+            died += marked.phase() == Phase.DEAD ? marked.offsets().toArray().length : 0;
+        }
         if (died > 0) {
             Counts counts = state.counts();
             change(new Counts(counts.deadLetters() + died, counts.deadInARow() + died, counts.lost()));
         }
     }
 
+    private static Marked legal(Job job, Marked next) {
+        if (!job.phase.mayBecome(next.resultingPhase())) {
+            throw new IllegalStateException(
+                    "job " + job.offset + " cannot go from " + job.phase + " to " + next.resultingPhase());
+        }
+        return next;
+    }
+
     // --- dead letters ---
 
     /** The oldest dead letters that are still in the partition. */
     List<DeadLetter> deadLetters(int max) {
-        return state.dead.entrySet().stream()
+        return window.all(Tally.BLOCKED, 0)
                 .limit(max)
-                .map(dead -> new DeadLetter(
-                        dead.getKey(), Objects.requireNonNull(window.get(dead.getKey())).deliveries, dead.getValue()))
+                .map(job -> new DeadLetter(job.offset, job.deliveries, job.reason, job.copy))
                 .toList();
     }
 
-    /** These dead letters are copied or skipped. One that an operator has meanwhile sent on again stays. */
-    void passed(List<DeadLetter> letters) {
-        var offsets = OffsetRuns.of(letters.stream()
-                .mapToLong(DeadLetter::offset)
-                .filter(state.dead::containsKey)
-                .toArray());
-        if (!offsets.isEmpty()) {
-            change(new Change.Finished(offsets));
+    /**
+     * The first of these dead letters are copied or skipped. One that an operator has meanwhile retried stays.
+     *
+     * @param copies for each of them; empty if it was skipped or gone
+     */
+    void passed(List<DeadLetter> letters, List<Optional<Copy>> copies) {
+        var finished = new ArrayList<Job>();
+        var moved = new TreeMap<Long, Copy>();
+        for (int i = 0; i < copies.size(); i++) {
+            Job job = window.get(letters.get(i).offset());
+            if (job != null && job.phase.mayBecome(Phase.MOVED)) {
+                copies.get(i)
+                        .filter(copy -> changes.storesJobs())
+                        .ifPresentOrElse(copy -> moved.put(job.offset, copy), () -> finished.add(job));
+            }
+        }
+        skip(finished);
+        if (!moved.isEmpty()) {
+            change(new Change.Moved(
+                    OffsetRuns.of(
+                            moved.keySet().stream().mapToLong(Long::longValue).toArray()),
+                    List.copyOf(moved.values())));
         }
     }
 
-    /** All delivered messages must be indexed. */
+    // --- for operators ---
+
+    /** See {@link #readingNeededForAll}. */
     void unblock(ClaimCall.Unblock call) {
-        Message message = window.get(call.offset());
-        if (message == null || message.phase != Phase.DEAD) {
+        Job job = window.get(call.offset());
+        if (job == null || job.phase != Phase.DEAD) {
             throw new KeptlogException(
                     ErrorCode.NOT_FOUND,
                     "Message " + call.offset() + " is not a dead letter that blocks in this partition.",
                     "offset");
         }
         if (call.skip()) {
-            change(new Change.Finished(OffsetRuns.of(call.offset())));
-            return;
+            skip(List.of(job));
+        } else {
+            retry(List.of(job), true);
         }
-        mark(List.of(message), m -> waiting(m, 0, true, 0));
-        state.claims
-                .all()
-                .filter(c -> c.open() && c.mark() == message.claim)
-                .findAny()
-                .ifPresent(claim -> returnSuccessors(claim, List.of(), List.of(message)));
     }
 
-    // --- for operators ---
+    /**
+     * See {@link #readingNeededForAll}.
+     *
+     * @param stop as for {@link JobSearch#find}
+     */
+    Decided decide(ClaimCall.Decide call, long stop) {
+        boolean skips = call.action() == ClaimCall.Decide.Action.SKIP;
+        JobSearch.Found found = new JobSearch(state, call.choice())
+                .find(
+                        call.fromOffset(),
+                        stop,
+                        DECIDED_AT_ONCE_MAX,
+                        job -> job.phase != Phase.RUNNING && (skips || job.phase != Phase.WAITING));
+        if (!call.dryRun()) {
+            if (skips) {
+                skip(found.jobs());
+            } else {
+                retry(found.jobs(), false);
+            }
+        }
+        return new Decided(found.jobs().size(), found.nextOffset());
+    }
 
-    /** @param windowMax as for {@link #room} */
-    Progress progress(long firstOffset, long visibleEnd, int windowMax, @Nullable String moveFailure) {
+    private void skip(List<Job> jobs) {
+        if (!jobs.isEmpty()) {
+            change(new Change.Finished(OffsetRuns.of(jobs.stream())));
+        }
+    }
+
+    private void retry(List<Job> jobs, boolean alone) {
+        for (Job job : jobs) {
+            // The claim in which it died may still have later jobs of its key.
+            Claim claim =
+                    job.phase == Phase.DEAD && job.after != Job.NONE ? state.claims.openWithMark(job.claim) : null;
+            if (claim != null) {
+                returnSuccessors(claim, List.of(), List.of(job));
+            }
+        }
+        // One change for each run of like jobs, because a replay must queue the jobs of a key in this order too.
+        int from = 0;
+        for (int to = 1; to <= jobs.size(); to++) {
+            Marked first = retried(jobs.get(from), alone);
+            if (to == jobs.size() || !first.equals(retried(jobs.get(to), alone))) {
+                mark(jobs.subList(from, to), job -> first);
+                from = to;
+            }
+        }
+    }
+
+    private static Marked retried(Job job, boolean alone) {
+        if (job.phase == Phase.PAUSED) {
+            return waiting(job, job.deliveries, job.alone, 0, job.reason);
+        }
+        boolean expired = job.reason.equals(LEASE_RAN_OUT);
+        return new Marked(
+                OffsetRuns.NONE, Phase.WAITING, 0, alone || expired, Job.BY_OPERATOR, 0, expired ? LEASE_RAN_OUT : "");
+    }
+
+    /**
+     * @param failure of the work that follows a dead letter
+     * @param limit why new messages wait for lack of room, if they do
+     */
+    Progress progress(long firstOffset, long visibleEnd, @Nullable String failure, @Nullable String limit) {
+        long unseenFrom = Math.max(firstOffset, window.end());
+        long unseen = Math.max(0, visibleEnd - unseenFrom);
+        long delayed = intake.restIsDelayed() ? unseen + window.count(Tally.UNREAD) : 0;
+        long deleted = window.floor() >= firstOffset
+                ? 0
+                : window.all(Tally.DUE, 0)
+                        .takeWhile(job -> job.offset < firstOffset)
+                        .count();
+        String hindrance = failure != null ? failure : hindrance(limit);
+        Job oldest = window.next(Tally.DUE, firstOffset);
         return new Progress(
-                state.floor(),
-                state.unfinishedBetween(firstOffset, visibleEnd),
+                window.floor(),
+                Math.max(0, window.count(Tally.DUE) - deleted + window.count(Tally.REVIVED) + unseen - delayed),
                 state.claims.openCount(),
-                (int) window.all().filter(m -> m.phase == Phase.CLAIMED).count(),
-                (int) window.all()
-                        .filter(m -> m.phase == Phase.WAITING && m.deliveries > 0)
-                        .count(),
+                window.count(Tally.RUNNING),
+                window.count(Tally.RETRYING),
                 state.counts().deadLetters(),
                 state.counts().lost(),
-                state.dead.size(),
+                window.count(Tally.BLOCKED),
                 deadLetters(LISTED_MAX),
-                window.chains()
-                        .filter(chain -> chain.getValue() > 0)
-                        .sorted(Map.Entry.<Message, Integer>comparingByValue().reversed())
-                        .limit(LISTED_MAX)
-                        .map(chain -> new Progress.Blocking(chain.getKey().offset, chain.getValue()))
-                        .toList(),
-                moveFailure != null ? moveFailure : hindrance(windowMax));
+                window.blocking(LISTED_MAX),
+                hindrance,
+                new JobCounts(
+                        window.count(Tally.SCHEDULED) + delayed,
+                        window.held(),
+                        window.count(Tally.DEAD),
+                        state.totals().done(),
+                        state.totals().failed(),
+                        hindrance == null ? 0 : 1),
+                oldest != null ? oldest.offset : intake.restIsDelayed() ? Long.MAX_VALUE : unseenFrom);
     }
 
-    private @Nullable String hindrance(int windowMax) {
+    private @Nullable String hindrance(@Nullable String limit) {
         if (now.millis() < heldUntilMillis) {
             return "The machine has crashed, so claims may have been forgotten. The group waits "
                     + Math.ceilDiv(heldUntilMillis - now.millis(), 1_000) + " s more until their leases have run out.";
@@ -574,15 +661,6 @@ final class ClaimMachine {
         if (state.claims.openCount() >= OPEN_CLAIMS_MAX) {
             return OPEN_CLAIMS_MAX + " claims are open, which is the limit.";
         }
-        if (state.finishedRanges() >= RANGES_MAX) {
-            return "New messages wait, because " + RANGES_MAX
-                    + " acknowledged ranges lie between older messages that are not finished.";
-        }
-        if (window.size() >= windowMax) {
-            return windowMax < WINDOW_MAX
-                    ? "New messages wait, because the server's memory for claims is used up."
-                    : "New messages wait, because " + WINDOW_MAX + " older ones are not finished.";
-        }
-        return null;
+        return limit;
     }
 }

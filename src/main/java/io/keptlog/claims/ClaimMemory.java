@@ -6,39 +6,78 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * The heap that all groups of a server share, by estimate. A topic gets half of it. Windows stop growing when half of either is used, which leaves space
- * for other groups and partitions to work with a small window. Thread-safe.
+ * The heap that all groups of a server share, by estimate. When it gets short, the largest groups first stop growing and then give some up, so that the
+ * rest stays for the small ones. Thread-safe.
  */
 final class ClaimMemory {
-    /** A window can always have this many messages. */
-    static final int WINDOW_MIN = 128;
+    /** For a group in a partition, with a thread that waits for work. */
+    static final int GROUP_BYTES = 4 << 10;
+
+    private static final double LARGEST_STOP_AT = 0.8;
+    private static final double LARGEST_GIVE_UP_AT = 0.9;
+
+    /** A group, in all its partitions on this server. */
+    record Owner(int streamId, int topicId, int groupId) {
+        private long topic() {
+            return (long) streamId << Integer.SIZE | topicId;
+        }
+    }
 
     private final long maxBytes;
     private final AtomicLong usedBytes = new AtomicLong();
-    private final Map<Long, Long> byTopic = new ConcurrentHashMap<>();
+    private final Map<Owner, Long> byOwner = new ConcurrentHashMap<>();
+    /** How many groups are in memory for each topic, once for each partition. */
+    private final Map<Long, Long> groupsByTopic = new ConcurrentHashMap<>();
 
     ClaimMemory(long maxBytes) {
         this.maxBytes = maxBytes;
     }
 
-    /** @param bytes negative to give them back */
-    void charge(long topic, long bytes) {
-        if (bytes != 0) {
-            usedBytes.addAndGet(bytes);
-            byTopic.merge(topic, bytes, (before, more) -> before + more == 0 ? null : before + more);
+    long maxBytes() {
+        return maxBytes;
+    }
+
+    /** For one partition. 0 bytes mean that the group is not in memory there. */
+    void charge(Owner owner, long bytesBefore, long bytes) {
+        if (bytes != bytesBefore) {
+            usedBytes.addAndGet(bytes - bytesBefore);
+            add(byOwner, owner, bytes - bytesBefore);
+            if (bytes == 0 || bytesBefore == 0) {
+                add(groupsByTopic, owner.topic(), bytes == 0 ? -1 : 1);
+            }
         }
     }
 
-    boolean hasRoomForAGroup(long topic) {
-        return isBelow(topic, maxBytes);
+    private static <K> void add(Map<K, Long> sums, K key, long amount) {
+        sums.merge(key, amount, (before, more) -> before + more == 0 ? null : before + more);
     }
 
-    /** A window takes no new messages while it has this many. */
-    int windowMax(long topic) {
-        return isBelow(topic, maxBytes / 2) ? ClaimMachine.WINDOW_MAX : WINDOW_MIN;
+    /** No topic can fill the memory with its number of groups alone. */
+    boolean hasRoomForAGroup(Owner owner) {
+        return usedBytes.get() < maxBytes && groupsByTopic.getOrDefault(owner.topic(), 0L) * GROUP_BYTES < maxBytes / 2;
     }
 
-    private boolean isBelow(long topic, long bytes) {
-        return usedBytes.get() < bytes && byTopic.getOrDefault(topic, 0L) < bytes / 2;
+    /** Whether there is enough to read ahead for somebody who only looks. */
+    boolean isPlentiful() {
+        return usedBytes.get() < maxBytes / 3 * 2;
+    }
+
+    /** Whether the group must not take more. */
+    boolean isShortFor(Owner owner) {
+        long used = usedBytes.get();
+        return used >= maxBytes || (used >= maxBytes * LARGEST_STOP_AT && isAmongLargest(owner));
+    }
+
+    boolean mustGiveUp(Owner owner) {
+        return usedBytes.get() >= maxBytes * LARGEST_GIVE_UP_AT && isAmongLargest(owner);
+    }
+
+    private boolean isAmongLargest(Owner owner) {
+        return byOwner.getOrDefault(owner, 0L) >= largest(owner).getValue() / 2;
+    }
+
+    /** @param otherwise is returned if no group has any memory */
+    Map.Entry<Owner, Long> largest(Owner otherwise) {
+        return byOwner.entrySet().stream().max(Map.Entry.comparingByValue()).orElse(Map.entry(otherwise, 0L));
     }
 }

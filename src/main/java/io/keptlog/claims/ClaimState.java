@@ -5,67 +5,65 @@ import io.keptlog.claims.Change.Claim;
 import io.keptlog.claims.Change.Counts;
 import io.keptlog.claims.Change.Guard;
 import io.keptlog.claims.Change.Marked;
-import io.keptlog.claims.Message.Phase;
+import io.keptlog.claims.Change.Totals;
+import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.GroupOptions.Order;
 import io.keptlog.storage.ClaimRecord;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
  * What a group has done in one partition. Everything that must outlast a restart changes only by {@link #apply}, so a replay of the same changes leads to
- * the same state. Every message is below the floor, in a finished range, or still to come. Not thread-safe.
+ * the same state. Not thread-safe.
  */
 final class ClaimState {
-    private static final int MESSAGE_BYTES = 150;
-    private static final int RANGE_BYTES = 80;
-    private static final int DEAD_LETTER_BYTES = 350;
-
-    final Window window = new Window();
+    final Window window;
     final ClaimTable claims = new ClaimTable();
-    /** The reasons of the dead letters that are still in the partition, by offset. */
-    final TreeMap<Long, String> dead = new TreeMap<>();
-    /** First offset and exclusive end of each finished range above the floor. No two touch. */
-    private final TreeMap<Long, Long> finished = new TreeMap<>();
 
-    private long floor;
-    private long end;
     private Guard guard = Guard.NONE;
     private Counts counts = new Counts(0, 0, 0);
+    private Totals totals = new Totals(0, 0);
+    private long delayMillis;
 
-    ClaimState(long floor) {
-        this.floor = floor;
-        this.end = floor;
+    ClaimState(Order order, long floor) {
+        this.window = new Window(order, floor);
     }
 
-    /** Open claims run their whole lease again. A pause goes on where it was, as far as the wall clock can tell. */
-    static ClaimState replay(List<ClaimRecord> records, Now now) {
-        var state = new ClaimState(records.getFirst().offset() + 1);
+    /** Open claims run their whole lease again. Pauses and schedules end when they would have ended. */
+    static ClaimState replay(List<ClaimRecord> records, Order order, Now now) {
+        var state = new ClaimState(order, records.getFirst().offset() + 1);
+        Window window = state.window;
+        List<byte[]> pages = records.stream()
+                .map(ClaimRecord::body)
+                .takeWhile(JobCodec::isPage)
+                .toList();
+        if (!pages.isEmpty()) {
+            window.load(pages, records.getFirst().end());
+        }
         for (ClaimRecord record : records) {
-            ChangeCodec.Body body = ChangeCodec.decode(record.body());
-            long ageMillis = Math.max(0, now.wallMillis() - body.wallMillis());
-            body.changes().forEach(change -> state.apply(change, now.millis(), ageMillis));
-            if (record.end() < state.end) {
-                state.cutAt(record.end(), now.millis());
+            // Later pages belong to a snapshot that was cut short, and say nothing new.
+            if (JobCodec.isPage(record.body())) {
+                continue;
             }
-            state.finish(0, record.offset() + 1);
-            state.end = record.end();
+            ChangeCodec.Body body = ChangeCodec.decode(record.body());
+            // If the clock was set back, a pause still lasts no longer than its length.
+            var then = new Now(now.millis(), Math.min(now.wallMillis(), body.wallMillis()));
+            body.changes().forEach(change -> state.apply(change, then));
+            if (record.end() < window.end()) {
+                window.cutAt(record.end());
+                state.claims.cutAt(record.end(), now.millis());
+            }
+            if (window.floor() <= record.offset()) {
+                window.finish(0, record.offset() + 1, Tally.IN_PLACE);
+            }
+            window.extendTo(record.end());
         }
         return state;
-    }
-
-    /** The oldest message that is not finished. */
-    long floor() {
-        return floor;
-    }
-
-    /** No message from this offset on was ever delivered or finished. */
-    long end() {
-        return end;
     }
 
     Guard guard() {
@@ -76,141 +74,135 @@ final class ClaimState {
         return counts;
     }
 
-    int finishedRanges() {
-        return finished.size();
+    Totals totals() {
+        return totals;
     }
 
-    /** This offset, or the next one that is not finished. */
-    long unfinishedFrom(long offset) {
-        if (offset <= floor) {
-            return floor;
-        }
-        Map.Entry<Long, Long> range = finished.floorEntry(offset);
-        return range == null ? offset : Math.max(offset, range.getValue());
+    /** The group's delay with which the jobs were read. */
+    long delayMillis() {
+        return delayMillis;
     }
 
+    /** For its workers, a dead letter that was moved is finished. */
     boolean isFinished(long offset) {
-        return unfinishedFrom(offset) != offset;
+        Job job = window.get(offset);
+        return job == null ? offset < window.end() : job.phase == Phase.MOVED;
     }
 
-    /** @param to exclusive */
-    long unfinishedBetween(long from, long to) {
-        long start = unfinishedFrom(from);
-        if (start >= to) {
-            return 0;
-        }
-        return to
-                - start
-                - finished.subMap(start, to).entrySet().stream()
-                        .mapToLong(range -> Math.min(range.getValue(), to) - range.getKey())
-                        .sum();
-    }
-
-    /** @param ageMillis how long ago the change was made */
-    void apply(Change change, long nowMillis, long ageMillis) {
+    /** @param then when the change was made on the wall clock, and now on the monotonic one */
+    void apply(Change change, Now then) {
         switch (change) {
             case Change.Finished c -> {
                 for (int run = 0; run < c.offsets().runs(); run++) {
-                    finish(c.offsets().from(run), c.offsets().to(run));
+                    window.finish(c.offsets().from(run), c.offsets().to(run), Tally.ALL);
                 }
             }
-            case Marked c -> mark(c, c.pauseMillis() > ageMillis ? nowMillis + c.pauseMillis() - ageMillis + 1 : 0);
-            case Claim c -> {
-                claims.put(c, true, nowMillis);
-                end = Math.max(end, c.offsets().end());
-            }
+            case Marked c -> mark(c, then.wallMillis());
+            case Claim c -> claims.put(c, true, then.millis());
             case Change.Released c -> {
                 Claim claim = claims.get(c.token());
                 if (claim != null) {
-                    claims.put(claim.with(claim.offsets(), claim.released().plus(c.offsets())), false, nowMillis);
+                    claims.put(claim.with(claim.offsets(), claim.released().plus(c.offsets())), false, then.millis());
                 }
             }
             case Change.Ended c -> {
                 Claim claim = claims.get(c.token());
                 if (claim != null) {
-                    claims.put(claim.ended(), false, nowMillis);
+                    claims.put(claim.ended(), false, then.millis());
                 }
             }
             case Guard c -> guard = c;
             case Counts c -> counts = c;
+            case Totals c -> totals = c;
+            case Change.Read c -> JobCodec.unpack(c.jobs()).forEach(window::read);
+            case Change.Due c -> window.wake(c.wallMillis());
+            case Change.Unread c -> {
+                window.unread(c.fromOffset());
+                delayMillis = c.delayMillis();
+            }
+            case Change.Moved c -> move(c);
         }
     }
 
-    private void mark(Marked change, long dueMillis) {
+    private void mark(Marked change, long wallMillis) {
+        window.extendTo(change.offsets().end());
+        boolean paused = change.pauseMillis() > 0;
         for (long offset : change.offsets().toArray()) {
-            if (!isFinished(offset)) {
-                window.mark(offset, change, dueMillis);
-                if (change.phase() == Phase.DEAD) {
-                    dead.put(offset, change.reason());
-                } else if (!dead.isEmpty()) {
-                    dead.remove(offset);
-                }
+            if (window.get(offset) != null) {
+                window.update(offset, job -> {
+                    job.phase = change.resultingPhase();
+                    job.deliveries = change.deliveries();
+                    job.alone = change.alone();
+                    job.claim = change.claim();
+                    // One more, because the clock is rounded down.
+                    job.dueMillis = paused ? wallMillis + change.pauseMillis() + 1 : 0;
+                    job.reason = change.reason();
+                });
             }
         }
-        end = Math.max(end, change.offsets().end());
     }
 
-    private void finish(long first, long to) {
-        long from = Math.max(first, floor);
-        if (from >= to) {
-            return;
+    private void move(Change.Moved change) {
+        Iterator<Copy> copies = change.copies().iterator();
+        for (long offset : change.offsets().toArray()) {
+            Copy copy = copies.next();
+            if (window.get(offset) != null) {
+                window.update(offset, job -> {
+                    job.phase = Phase.MOVED;
+                    job.copy = copy;
+                });
+            }
         }
-        window.remove(from, to);
-        dead.subMap(from, to).clear();
-        Map.Entry<Long, Long> before = finished.floorEntry(from);
-        long start = before != null && before.getValue() >= from ? before.getKey() : from;
-        var touched = finished.subMap(start, true, to, true);
-        long stop = touched.isEmpty() ? to : Math.max(to, touched.lastEntry().getValue());
-        touched.clear();
-        if (start == floor) {
-            floor = stop;
-        } else {
-            finished.put(start, stop);
-        }
-        end = Math.max(end, stop);
     }
 
-    /** Other messages will get the offsets from this one on. Only in a replay, before the log is read. */
-    private void cutAt(long logEnd, long nowMillis) {
-        window.remove(logEnd, Long.MAX_VALUE);
-        dead.tailMap(logEnd).clear();
-        finished.tailMap(logEnd).clear();
-        if (!finished.isEmpty()) {
-            finished.merge(finished.lastKey(), logEnd, Math::min);
-        }
-        claims.cutAt(logEnd, nowMillis);
-        floor = Math.min(floor, logEnd);
+    /** Changes that lead from the pages of the window to this state, and that leave this state as it is. */
+    List<Change> snapshotBesidesPages() {
+        var changes =
+                new ArrayList<Change>(List.of(guard, counts, totals, new Change.Unread(window.end(), delayMillis)));
+        claims.all().forEach(changes::add);
+        return changes;
     }
 
-    /** Changes that lead from the floor alone to this state, and that leave this state as it is. */
-    List<Change> snapshot(long nowMillis) {
-        var changes = new ArrayList<Change>(List.of(guard, counts));
-        changes.add(new Change.Finished(new OffsetRuns(finished.entrySet().stream()
-                .flatMapToLong(range -> LongStream.of(range.getKey(), range.getValue()))
-                .toArray())));
+    /** The same from the floor alone, as brokers read it that do not know {@link io.keptlog.storage.Format#JOBS}. */
+    List<Change> snapshotOfEarlierFormat(long wallMillis) {
+        var finished = LongStream.builder();
+        long from = window.floor();
+        for (Job job = window.next(Tally.ALL, 0); job != null; job = window.next(Tally.ALL, job.offset + 1)) {
+            if (job.offset > from) {
+                finished.add(from).add(job.offset);
+            }
+            from = job.offset + 1;
+        }
+        if (from < window.end()) {
+            finished.add(from).add(window.end());
+        }
+        var changes = new ArrayList<Change>(List.of(
+                guard,
+                counts,
+                new Change.Finished(new OffsetRuns(finished.build().toArray()))));
         changes.addAll(marks(
-                window.all().filter(message -> message.claim != 0),
-                m -> new Marked(
+                window.all(Tally.ALL, 0).filter(job -> job.claim != 0),
+                job -> new Marked(
                         OffsetRuns.NONE,
-                        m.phase,
-                        m.deliveries,
-                        m.alone,
-                        m.claim,
-                        Math.max(0, m.dueMillis - nowMillis),
-                        m.phase == Phase.DEAD ? dead.getOrDefault(m.offset, "") : "")));
+                        job.phase == Phase.PAUSED ? Phase.WAITING : job.phase,
+                        job.deliveries,
+                        job.alone,
+                        job.claim,
+                        job.phase == Phase.PAUSED ? Math.max(1, job.dueMillis - wallMillis - 1) : 0,
+                        job.reason)));
         claims.all().forEach(changes::add);
         return changes;
     }
 
     /**
-     * One change for all messages that get the same condition.
+     * One change for all jobs that get the same condition.
      *
      * @param condition its offsets are {@link OffsetRuns#NONE}
      */
-    static List<Marked> marks(Stream<Message> messages, Function<Message, Marked> condition) {
+    static List<Marked> marks(Stream<Job> jobs, Function<Job, Marked> condition) {
         var alike = new LinkedHashMap<Marked, LongStream.Builder>();
-        messages.forEachOrdered(m -> alike.computeIfAbsent(condition.apply(m), c -> LongStream.builder())
-                .add(m.offset));
+        jobs.forEachOrdered(job -> alike.computeIfAbsent(condition.apply(job), c -> LongStream.builder())
+                .add(job.offset));
         var changes = new ArrayList<Marked>();
         alike.forEach((c, offsets) -> changes.add(new Marked(
                 OffsetRuns.of(offsets.build().toArray()),
@@ -224,9 +216,6 @@ final class ClaimState {
     }
 
     long heapBytes() {
-        return (long) MESSAGE_BYTES * window.size()
-                + (long) RANGE_BYTES * finished.size()
-                + (long) DEAD_LETTER_BYTES * dead.size()
-                + claims.heapBytes();
+        return window.heapBytes() + claims.heapBytes();
     }
 }

@@ -73,6 +73,21 @@ final class ClaimTable {
         return wasOpen;
     }
 
+    /** The leases of all open claims begin anew at this time. */
+    void beginLeases(long atMillis) {
+        leases.stream().map(Timed::claim).toList().forEach(claim -> put(claim, true, atMillis));
+    }
+
+    /** The open claim with this mark, or null. */
+    @Nullable
+    Claim openWithMark(int mark) {
+        return leases.stream()
+                .map(Timed::claim)
+                .filter(claim -> claim.mark() == mark)
+                .findAny()
+                .orElse(null);
+    }
+
     void forgetOld(long nowMillis) {
         while (!ended.isEmpty()
                 && (ended.size() > ENDED_MAX

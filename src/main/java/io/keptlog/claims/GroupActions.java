@@ -3,19 +3,25 @@ package io.keptlog.claims;
 
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.domain.claims.Copy;
 import io.keptlog.domain.claims.Progress.DeadLetter;
 import io.keptlog.storage.PartitionLog;
 import java.util.List;
+import java.util.Optional;
 
-/** What a group does outside its partition. Both calls may wait for a disk or for other brokers, and are repeated after a failure. */
+/** What a group does outside its partition. All calls may wait for a disk or for other brokers, and are repeated after a failure. */
 public interface GroupActions {
     /**
      * Copies the first of these messages, at least one, to the group's dead letter topic. The copies are persisted when this returns.
      *
-     * @return how many were copied
+     * @return the copy of each of those, or empty if the message was gone
      * @throws io.keptlog.domain.KeptlogException its reason is shown to the group's operator
      */
-    int copyDeadLetters(TopicEntry topic, GroupEntry group, PartitionLog source, List<DeadLetter> letters);
+    List<Optional<Copy>> copyDeadLetters(
+            TopicEntry topic, GroupEntry group, PartitionLog source, List<DeadLetter> letters);
+
+    /** The offset of the oldest message that this partition of a dead letter topic has; {@link Long#MAX_VALUE} if it was deleted or purged. */
+    long firstKeptCopy(int streamId, Copy.Place place);
 
     void pause(TopicEntry topic, GroupEntry group, String reason);
 }

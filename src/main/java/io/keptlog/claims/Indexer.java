@@ -10,8 +10,11 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.PartitionLog;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -24,6 +27,11 @@ final class Indexer {
     /** A claim that has some messages reads no further for more than this. */
     private static final int STEPS_TO_FILL_MAX = 16;
 
+    /** One call reads no longer than this, so that the group's other calls get their turn and its record stays small. */
+    private static final int CALL_STEPS_MAX = 64;
+
+    private static final int CALL_MAX_MILLIS = 50;
+
     private final PartitionLog log;
     private final int groupId;
 
@@ -32,23 +40,27 @@ final class Indexer {
         this.groupId = groupId;
     }
 
-    /** The messages for one claim. Reads on until it is full, or the log, the window or half of the time is at its end. */
-    Window.Pick pick(ClaimMachine machine, int maxMessages, long maxBytes, int windowMax, Deadline deadline) {
-        Deadline half = Deadline.inNanos(deadline.remainingNanos() / 2);
+    static long hash(byte @Nullable [] key) {
+        return key == null
+                ? Job.NO_KEY
+                : (KEY_HASH.hashBytes(key).asLong() >>> (Long.SIZE - Job.KEY_BYTES * Byte.SIZE)) | 1;
+    }
+
+    /** The jobs for one claim. Reads on until it is full, or the log or the room is at its end. Null if it has found none yet, and must be called again. */
+    @Nullable
+    List<Job> pick(ClaimMachine machine, int maxMessages, long maxBytes) {
+        var turn = Deadline.inMillis(CALL_MAX_MILLIS);
         Window.Pick pick = pickKept(machine, maxMessages, maxBytes);
-        for (int steps = 0; !pick.full() && (pick.messages().isEmpty() || steps < STEPS_TO_FILL_MAX); steps++) {
-            if (steps > 0 && half.passed()) {
-                if (pick.messages().isEmpty()) {
-                    throw stillReading();
-                }
-                break;
+        for (int steps = 0; !pick.full() && (pick.jobs().isEmpty() || steps < STEPS_TO_FILL_MAX); steps++) {
+            if (pick.jobs().isEmpty() && steps > 0 && (steps >= CALL_STEPS_MAX || turn.passed())) {
+                return null;
             }
             try {
-                if (!step(machine, machine.room(windowMax))) {
+                if (!machine.intake.laterJobsCanCome() || !step(machine, machine.intake.room())) {
                     break;
                 }
             } catch (KeptlogException e) {
-                if (pick.messages().isEmpty()) {
+                if (pick.jobs().isEmpty()) {
                     throw e;
                 }
                 // The claim that needs the unreadable messages gets the error.
@@ -56,18 +68,28 @@ final class Indexer {
             }
             pick = pickKept(machine, maxMessages, maxBytes);
         }
-        return pick;
+        return pick.jobs();
+    }
+
+    /** Reads for somebody who looks at the group. Returns whether it must be called again. */
+    boolean readAhead(ClaimMachine machine, BooleanSupplier wanted) {
+        var turn = Deadline.inMillis(CALL_MAX_MILLIS);
+        for (int steps = 0; steps == 0 || (steps < CALL_STEPS_MAX && !turn.passed()); steps++) {
+            if (!wanted.getAsBoolean() || !step(machine, machine.intake.room())) {
+                return false;
+            }
+        }
+        return true;
     }
 
     /** Passes the messages that were deleted after they had entered the window. */
     private Window.Pick pickKept(ClaimMachine machine, int maxMessages, long maxBytes) {
         Window.Pick pick = machine.pick(maxMessages, maxBytes);
-        while (!pick.messages().isEmpty()
-                && pick.messages().getFirst().offset < log.status().firstOffset()) {
+        for (Job deleted = firstDeleted(pick); deleted != null; deleted = firstDeleted(pick)) {
             List<Slice.Gap> gone;
-            try (Slice slice = log.read(pick.messages().getFirst().offset, 1, 1, Visibility.TOPIC)) {
+            try (Slice slice = log.read(deleted.offset, 1, 1, Visibility.TOPIC)) {
                 Slice.Gap gap = slice.gap();
-                gone = gap == null ? List.of() : machine.waitingBefore(gap);
+                gone = gap == null ? List.of() : machine.intake.waitingBefore(gap);
             }
             if (gone.isEmpty()) {
                 break;
@@ -78,8 +100,17 @@ final class Indexer {
         return pick;
     }
 
+    private @Nullable Job firstDeleted(Window.Pick pick) {
+        for (Job job : pick.jobs()) {
+            if (job.copy == null) {
+                return job.offset < log.status().firstOffset() ? job : null;
+            }
+        }
+        return null;
+    }
+
     private void missing(ClaimMachine machine, Slice.Gap gap) {
-        long lost = machine.missing(gap);
+        long lost = machine.intake.missing(gap);
         if (lost > 0) {
             LOG.warn(
                     "Messages were gone before their group had finished them: partition={} group={} messages={} gap={}",
@@ -90,16 +121,16 @@ final class Indexer {
         }
     }
 
-    /** Reads the keys of the delivered messages before this offset, which are not known after a start. */
+    /** Reads the keys of the delivered messages before this offset, which records of an earlier format do not have. */
     void catchUp(ClaimMachine machine, long end, Deadline deadline) {
-        while (machine.nextToIndex() < end) {
-            if (deadline.passed() || !step(machine, machine.room(0))) {
+        while (end > 0 && machine.intake.nextOffset() < end) {
+            if (deadline.passed() || !step(machine, STEP_MESSAGES)) {
                 throw stillReading();
             }
         }
     }
 
-    private static KeptlogException stillReading() {
+    static KeptlogException stillReading() {
         return KeptlogException.retryable(
                 ErrorCode.TRANSIENT_NOT_ACCEPTED,
                 "The group is still reading the keys of its unfinished messages. Nothing was changed.",
@@ -111,7 +142,8 @@ final class Indexer {
         if (room == 0) {
             return false;
         }
-        long from = machine.nextToIndex();
+        long from = machine.intake.nextOffset();
+        var jobs = new ArrayList<Job>();
         try (Slice slice = log.read(from, Math.min(room, STEP_MESSAGES), STEP_BYTES, Visibility.TOPIC)) {
             Slice.Gap gap = slice.gap();
             if (gap != null) {
@@ -120,14 +152,19 @@ final class Indexer {
             for (Slice.RecordRun run : slice.runs()) {
                 long appendMillis = TimeUnit.MICROSECONDS.toMillis(run.appendTimeMicros());
                 for (var message = new RecordReader(run); message.next(); ) {
-                    byte[] key = message.key();
-                    long keyHash = key == null
-                            ? Message.NO_KEY
-                            : KEY_HASH.hashBytes(key).asLong() | 1;
-                    machine.index(message.offset(), keyHash, message.payloadLength(), appendMillis);
+                    Job job = machine.intake.describe(
+                            message.offset(),
+                            hash(message.key()),
+                            message.payloadLength(),
+                            appendMillis,
+                            message.deliverAtMillis());
+                    if (job != null) {
+                        jobs.add(job);
+                    }
                 }
             }
         }
-        return machine.nextToIndex() > from;
+        machine.intake.add(jobs);
+        return machine.intake.nextOffset() > from;
     }
 }

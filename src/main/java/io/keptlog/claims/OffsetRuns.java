@@ -4,6 +4,7 @@ package io.keptlog.claims;
 import java.util.Arrays;
 import java.util.function.LongPredicate;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 
 /** An immutable set of offsets, kept as runs of consecutive ones. */
 final class OffsetRuns {
@@ -34,6 +35,10 @@ final class OffsetRuns {
             bounds[used - 1] = offset + 1;
         }
         return new OffsetRuns(Arrays.copyOf(bounds, used));
+    }
+
+    static OffsetRuns of(Stream<Job> jobs) {
+        return of(jobs.mapToLong(job -> job.offset).toArray());
     }
 
     int runs() {

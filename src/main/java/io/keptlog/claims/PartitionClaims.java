@@ -13,22 +13,32 @@ import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.Decided;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.JobChoice;
+import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.Progress;
 import io.keptlog.domain.claims.Progress.DeadLetter;
 import io.keptlog.domain.claims.Settled;
 import io.keptlog.storage.ClaimLog;
+import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.TailWatch;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,9 +49,17 @@ import org.slf4j.LoggerFactory;
  */
 final class PartitionClaims {
     private static final Logger LOG = LoggerFactory.getLogger(PartitionClaims.class);
-    /** With a thread that waits for work. */
-    private static final int OWN_BYTES = 4 << 10;
+    /** A group whose records are larger stays in memory when it is idle: the store keeps them there anyway, and they must be counted. */
+    private static final int IDLE_RECORDS_MAX_BYTES = 128 << 10;
+    /** The counts of a group look no further than behind so many jobs that only wait for workers. */
+    private static final int COUNTED_BACKLOG_MAX = 10_000;
+    /** The same for a list of jobs. */
+    private static final int LISTED_BACKLOG_MAX = 1_000_000;
 
+    private static final long LOOK_READS_MAX_NANOS = 1_000_000_000;
+    private static final long BETWEEN_STEPS_NANOS = 200_000;
+    private static final long COPIES_CHECKED_MILLIS = 1_000;
+    private static final long LIMIT_LOGGED_MILLIS = 10 * 60_000;
     private static final int DEAD_LETTERS_AT_ONCE = 100;
     private static final long AFTER_FAILURE_MILLIS = 5_000;
     /** Nothing tells a waiter that the group was resumed or reset, so it looks again after this time. */
@@ -55,7 +73,7 @@ final class PartitionClaims {
     private final ClaimEnvironment environment;
     private final ClaimMemory memory;
     private final Indexer indexer;
-    private final long topicKey;
+    private final ClaimMemory.Owner owner;
     private final Set<Runnable> waiters = ConcurrentHashMap.newKeySet(1);
     /** Held while dead letters are moved or the group is paused. */
     private final ReentrantLock followUp = new ReentrantLock();
@@ -68,7 +86,16 @@ final class PartitionClaims {
     private volatile long heldUntilMillis;
     private volatile boolean hasDeadLetters;
     private volatile boolean mustPause;
+    private volatile boolean large;
+    private volatile boolean canGiveUp;
+    private volatile boolean fullOfMoved;
+    private volatile boolean hasCopies;
+    /** Whether the loaded machine only serves looks at a group that has never claimed, and must store nothing. */
+    private boolean sketch;
+
     private long chargedBytes;
+    private long logLimitAtMillis;
+    private volatile long checkCopiesAtMillis;
 
     private volatile long usedAtMillis;
     private volatile long followUpNotBeforeMillis;
@@ -81,7 +108,7 @@ final class PartitionClaims {
         this.environment = environment;
         this.memory = memory;
         this.indexer = new Indexer(log, groupId);
-        this.topicKey = (long) ref().streamId() << Integer.SIZE | ref().topicId();
+        this.owner = new ClaimMemory.Owner(ref().streamId(), ref().topicId(), groupId);
         this.usedAtMillis = nowMillis();
     }
 
@@ -135,48 +162,73 @@ final class PartitionClaims {
 
     <R> R call(ClaimCall<R> call, Deadline deadline) {
         // The metrics look at every group all the time, which must not keep an idle one's window in memory.
-        if (!(call instanceof ClaimCall.Inspect)) {
+        if (!(call instanceof ClaimCall.Inspect || call instanceof ClaimCall.OldestNeededCopy)) {
             usedAtMillis = nowMillis();
         }
         Object reply =
                 switch (call) {
                     case ClaimCall.Claim c -> claim(c, deadline);
-                    case ClaimCall.Acknowledge c -> settle(false, deadline, machine -> {
-                        indexer.catchUp(machine, machine.indexNeededFor(c.token()), deadline);
+                    case ClaimCall.Acknowledge c -> settle(Caller.WORKER, false, deadline, machine -> {
+                        indexer.catchUp(machine, machine.readingNeededFor(c.token()), deadline);
                         return machine.acknowledge(c);
                     });
-                    case ClaimCall.Release c -> settle(true, deadline, machine -> {
-                        indexer.catchUp(machine, machine.indexNeededFor(c.token()), deadline);
+                    case ClaimCall.Release c -> settle(Caller.WORKER, true, deadline, machine -> {
+                        indexer.catchUp(machine, machine.readingNeededFor(c.token()), deadline);
                         return machine.release(c);
                     });
-                    case ClaimCall.Unblock c -> settle(false, deadline, machine -> {
-                        indexer.catchUp(machine, machine.state().end(), deadline);
+                    case ClaimCall.Unblock c -> settle(Caller.SERVER, false, deadline, machine -> {
+                        indexer.catchUp(machine, machine.readingNeededForAll(), deadline);
                         machine.unblock(c);
                         return 1;
                     });
                     case ClaimCall.Extend c -> extend(c, deadline);
                     case ClaimCall.AwaitWork c -> awaitWork(deadline);
                     case ClaimCall.Inspect c -> inspect(deadline);
+                    case ClaimCall.ListJobs c -> list(c, deadline);
+                    case ClaimCall.Decide c -> decide(c, deadline);
+                    case ClaimCall.OldestNeededCopy c -> step(Caller.LOOKER, deadline, machine -> machine.state()
+                                    .window
+                                    .oldestCopies(Tally.REVIVED)
+                                    .getOrDefault(c.place(), Long.MAX_VALUE))
+                            .result;
                 };
         return call.replyType().cast(reply);
     }
 
     private Grant claim(ClaimCall.Claim call, Deadline deadline) {
-        Stepped<Grant> step = step(true, deadline, machine -> {
-            List<Message> messages = machine.mayClaim()
-                    ? indexer.pick(machine, call.maxMessages(), call.maxBytes(), memory.windowMax(topicKey), deadline)
-                            .messages()
-                    : List.of();
-            return messages.isEmpty() ? Grant.NOTHING : machine.claim(messages, call.userId(), call.leaseMillis());
-        });
-        if (!step.result.isEmpty()) {
-            awaitLease(step.written, deadline);
+        var half = Deadline.inNanos(deadline.remainingNanos() / 2);
+        while (true) {
+            Stepped<Optional<Grant>> step = step(Caller.CLAIMER, deadline, machine -> Optional.ofNullable(
+                            pick(machine, call.maxMessages(), call.maxBytes()))
+                    .map(jobs ->
+                            jobs.isEmpty() ? Grant.NOTHING : machine.claim(jobs, call.userId(), call.leaseMillis())));
+            if (step.result.isPresent()) {
+                if (!step.result.get().isEmpty()) {
+                    awaitLease(step.written, deadline);
+                }
+                return step.result.get();
+            }
+            if (half.passed()) {
+                throw Indexer.stillReading();
+            }
+            letOthersIn();
         }
-        return step.result;
+    }
+
+    /** As {@link Indexer#pick}. */
+    private @Nullable List<Job> pick(ClaimMachine machine, int maxMessages, long maxBytes) {
+        return machine.mayClaim() ? indexer.pick(machine, maxMessages, maxBytes) : List.of();
+    }
+
+    /** The lock is not fair, so a thread that takes it again at once would keep it. */
+    private void letOthersIn() {
+        if (lock.hasQueuedThreads()) {
+            LockSupport.parkNanos(BETWEEN_STEPS_NANOS);
+        }
     }
 
     private Settled extend(ClaimCall.Extend call, Deadline deadline) {
-        Stepped<Change.Claim> step = step(false, deadline, machine -> machine.extend(call));
+        Stepped<Change.Claim> step = step(Caller.WORKER, deadline, machine -> machine.extend(call));
         Change.Claim claim = step.result;
         return new Settled(
                 claim.offsets().toArray().length,
@@ -193,8 +245,9 @@ final class PartitionClaims {
     }
 
     /** @param makesDeadLetters whether the call can; no other waits for the dead letter topic */
-    private Settled settle(boolean makesDeadLetters, Deadline deadline, Function<ClaimMachine, Integer> action) {
-        Stepped<Integer> step = step(false, deadline, action);
+    private Settled settle(
+            Caller caller, boolean makesDeadLetters, Deadline deadline, Function<ClaimMachine, Integer> action) {
+        Stepped<Integer> step = step(caller, deadline, action);
         wakeWaiters();
         Evidence evidence = await(step.group.topic.options().consumerOffsetDurability(), step.written.end(), deadline);
         if (makesDeadLetters && needsFollowUp(step.group)) {
@@ -218,17 +271,148 @@ final class PartitionClaims {
         }
     }
 
+    // --- for operators ---
+
     private Progress inspect(Deadline deadline) {
+        boolean unused = look(
+                deadline,
+                machine -> machine.intake.backlog() < COUNTED_BACKLOG_MAX
+                        && !machine.intake.restIsDelayed()
+                        && memory.isPlentiful());
         LogStatus status = log.status();
         return step(
-                        false,
+                        Caller.LOOKER,
                         deadline,
                         machine -> machine.progress(
                                 status.firstOffset(),
                                 status.visibleEnd(),
-                                memory.windowMax(topicKey),
-                                hasDeadLetters || mustPause ? followUpFailure : null))
+                                hasDeadLetters || mustPause ? followUpFailure : null,
+                                limit(machine)))
                 .result;
+    }
+
+    private JobPage list(ClaimCall.ListJobs call, Deadline deadline) {
+        boolean needsLog = JobSearch.needsTheLog(call.choice());
+        boolean more = look(deadline, machine -> needsLog && machine.intake.backlog() < LISTED_BACKLOG_MAX);
+        return step(Caller.LOOKER, deadline, machine -> new JobSearch(machine.state(), call.choice())
+                        .list(
+                                call.fromOffset(),
+                                more ? machine.intake.nextOffset() : Long.MAX_VALUE,
+                                call.limit(),
+                                environment.clock().get().wallMillis()))
+                .result;
+    }
+
+    private Decided decide(ClaimCall.Decide call, Deadline deadline) {
+        JobChoice choice = call.choice();
+        List<Long> offsets = choice.offsets();
+        boolean more = look(
+                deadline,
+                machine -> offsets == null
+                        ? JobSearch.needsTheLog(choice)
+                        : machine.intake.nextOffset() <= offsets.getLast());
+        Stepped<Decided> step = step(call.dryRun() ? Caller.LOOKER : Caller.SERVER, deadline, machine -> {
+            indexer.catchUp(machine, machine.readingNeededForAll(), deadline);
+            return machine.decide(call, more ? machine.intake.nextOffset() : Long.MAX_VALUE);
+        });
+        if (!call.dryRun()) {
+            wakeWaiters();
+            await(step.group.topic.options().consumerOffsetDurability(), step.written.end(), deadline);
+        }
+        return step.result;
+    }
+
+    /**
+     * Finds out what a look needs to know: what the log has gained, and which copies of dead letters are gone. What cannot be read is left out.
+     *
+     * @return whether the time was too short for all that is wanted
+     */
+    private boolean look(Deadline deadline, Predicate<ClaimMachine> wanted) {
+        var reading = Deadline.inNanos(Math.min(LOOK_READS_MAX_NANOS, deadline.remainingNanos() / 4));
+        boolean more;
+        do {
+            letOthersIn();
+            more = step(Caller.LOOKER, deadline, machine -> readAhead(machine, wanted)).result;
+        } while (more && !reading.passed());
+        if (hasCopies && nowMillis() >= checkCopiesAtMillis) {
+            checkCopiesAtMillis = nowMillis() + COPIES_CHECKED_MILLIS;
+            step(Caller.LOOKER, deadline, machine -> machine.state().window.oldestCopies(Tally.ALL))
+                    .result
+                    .forEach((place, oldest) -> checkCopies(place, oldest, reading, deadline));
+        }
+        return more;
+    }
+
+    private boolean readAhead(ClaimMachine machine, Predicate<ClaimMachine> wanted) {
+        try {
+            return indexer.readAhead(machine, () -> wanted.test(machine));
+        } catch (KeptlogException e) {
+            LOG.debug(
+                    "A look at a group ends where it cannot read: partition={} group={}: {}",
+                    ref(),
+                    groupId,
+                    e.reason());
+            return false;
+        }
+    }
+
+    private void checkCopies(Copy.Place place, long oldest, Deadline asking, Deadline deadline) {
+        long firstKept;
+        try {
+            firstKept = asking.passed() ? 0 : environment.actions().get().firstKeptCopy(ref().streamId(), place);
+        } catch (KeptlogException e) {
+            LOG.debug("Moved dead letters count as kept: partition={} group={}: {}", ref(), groupId, e.reason());
+            return;
+        }
+        long lost = 0;
+        for (int some = 1; oldest < firstKept && some > 0 && !asking.passed(); lost += some) {
+            some = step(
+                            Caller.SERVER,
+                            deadline,
+                            machine -> machine.intake.copiesMissing(
+                                    place, firstKept, log.status().firstOffset()))
+                    .result;
+        }
+        if (lost > 0) {
+            LOG.warn(
+                    "Dead letters were deleted from their topic before anybody had retried or skipped them: partition={} group={} messages={}",
+                    ref(),
+                    groupId,
+                    lost);
+        }
+    }
+
+    /** Why new messages wait for lack of room; null if none does. It is logged from time to time. */
+    private @Nullable String limit(ClaimMachine machine) {
+        Intake.Limit limit = machine.intake.limit();
+        if (limit == null
+                || machine.intake.restIsDelayed()
+                || machine.intake.nextOffset() >= log.status().visibleEnd()) {
+            return null;
+        }
+        String reason = "New messages wait, because "
+                + switch (limit) {
+                    case JOBS -> Intake.JOBS_MAX + " older ones are not finished, which is the limit.";
+                    case UPGRADE -> Intake.SHORT_WINDOW
+                            + " older ones are not finished, which is the limit until every broker is upgraded.";
+                    case MEMORY -> "the server's memory for claims is used up. " + largestOwner()
+                            + " Retry or skip its jobs, or give the server a larger heap.";
+                };
+        if (nowMillis() >= logLimitAtMillis) {
+            logLimitAtMillis = nowMillis() + LIMIT_LOGGED_MILLIS;
+            LOG.warn("partition={} group={}: {}", ref(), groupId, reason);
+        }
+        return reason;
+    }
+
+    /** Whoever may read this topic may not know the names in others, so those groups get their ids. */
+    private String largestOwner() {
+        Map.Entry<ClaimMemory.Owner, Long> largest = memory.largest(owner);
+        ClaimMemory.Owner who = largest.getKey();
+        String name = who.equals(owner)
+                ? "This group"
+                : "Group " + who.groupId() + " of topic " + who.topicId() + " in stream " + who.streamId();
+        return name + " has the most: " + (largest.getValue() >> 10) + " of " + (memory.maxBytes() >> 10) + " KiB.";
     }
 
     // --- waiting for work ---
@@ -243,9 +427,7 @@ final class PartitionClaims {
             while (log.status().state() != LogStatus.State.CLOSED) {
                 watch.arm();
                 var forStep = Deadline.in(environment.writeTimeout());
-                long untilMillis = step(
-                                false, forStep, machine -> hasWork(machine, forStep) ? 0 : machine.nextEventMillis())
-                        .result;
+                long untilMillis = step(Caller.WORKER, forStep, this::nextWorkMillis).result;
                 if (untilMillis == 0) {
                     return true;
                 }
@@ -264,11 +446,13 @@ final class PartitionClaims {
         }
     }
 
-    private boolean hasWork(ClaimMachine machine, Deadline deadline) {
-        return machine.mayClaim()
-                && !indexer.pick(machine, 1, 1, memory.windowMax(topicKey), deadline)
-                        .messages()
-                        .isEmpty();
+    /** 0 if there is work now. */
+    private long nextWorkMillis(ClaimMachine machine) {
+        List<Job> jobs = pick(machine, 1, 1);
+        if (jobs == null) {
+            return nowMillis();
+        }
+        return jobs.isEmpty() ? machine.nextEventMillis() : 0;
     }
 
     private void wakeWaiters() {
@@ -279,8 +463,17 @@ final class PartitionClaims {
 
     private record Stepped<T>(T result, Written written, Group group) {}
 
-    /** @param begins whether the step stores where the group starts */
-    private <T> Stepped<T> step(boolean begins, Deadline deadline, Function<ClaimMachine, T> action) {
+    private enum Caller {
+        /** A worker, whose step also stores where the group starts. */
+        CLAIMER,
+        WORKER,
+        /** Background work, or an operator's decision. */
+        SERVER,
+        /** Starts no lease, and stores nothing for a group that has never claimed. */
+        LOOKER
+    }
+
+    private <T> Stepped<T> step(Caller caller, Deadline deadline, Function<ClaimMachine, T> action) {
         if (!deadline.tryLock(lock)) {
             throw busy();
         }
@@ -291,10 +484,13 @@ final class PartitionClaims {
                 }
                 Group group = requireGroup();
                 Now now = environment.clock().get();
-                StoredMachine stored = current(group.options(), now);
-                stored.machine.advance(now, group.options());
+                StoredMachine stored = current(caller, group, now);
                 T result;
                 try {
+                    stored.machine.advance(now, group.options(), memory.isShortFor(owner));
+                    if (caller == Caller.CLAIMER || caller == Caller.WORKER) {
+                        stored.machine.workerCalls();
+                    }
                     result = action.apply(stored.machine);
                 } catch (KeptlogException refusal) {
                     // Leases that ran out, and gaps, count although the call does not.
@@ -304,7 +500,7 @@ final class PartitionClaims {
                     loaded = null;
                     throw e;
                 }
-                if (store(stored, begins, now, deadline)) {
+                if (store(stored, caller == Caller.CLAIMER, now, deadline)) {
                     return new Stepped<>(result, stored.written(), group);
                 }
             } while (!deadline.passed());
@@ -320,12 +516,25 @@ final class PartitionClaims {
                 ErrorCode.TRANSIENT_NOT_ACCEPTED, "The group is too busy in this partition. Nothing was changed.", 1);
     }
 
-    private StoredMachine current(GroupOptions options, Now now) {
+    private StoredMachine current(Caller caller, Group group, Now now) {
+        GroupOptions options = group.options();
+        boolean storesJobs = environment.catalog().uses(Format.JOBS);
+        boolean onlySketch = caller == Caller.LOOKER && !group.entry.claimed();
         StoredMachine stored = loaded;
-        if (stored != null && stored.isCurrent() && stored.machine.suits(options)) {
-            return stored;
+        if (stored != null && stored.isCurrent() && stored.machine.suits(options, storesJobs)) {
+            // A sketch holds back no retention, so what was deleted under it is not lost.
+            if (!sketch
+                    || (onlySketch
+                            && stored.machine.state().window.floor()
+                                    >= log.status().firstOffset())) {
+                return stored;
+            }
         }
-        if (chargedBytes == 0 && !memory.hasRoomForAGroup(topicKey)) {
+        loaded = null;
+        // The records of a group are in memory whether it is loaded or not.
+        boolean hasRecords = records.position().number() > 0;
+        sketch = onlySketch && !hasRecords;
+        if (chargedBytes == 0 && !hasRecords && !memory.hasRoomForAGroup(owner)) {
             // The budget does not count this object, so it must not stay either.
             retired = true;
             throw KeptlogException.retryable(
@@ -337,6 +546,7 @@ final class PartitionClaims {
                 records,
                 log,
                 options,
+                storesJobs,
                 environment.bootId(),
                 environment.random().get(),
                 now);
@@ -345,14 +555,23 @@ final class PartitionClaims {
     }
 
     private boolean store(StoredMachine stored, boolean begins, Now now, Deadline deadline) {
+        if (sketch) {
+            List<Change> unused = stored.machine.changes.take();
+            return true;
+        }
         loaded = null;
         if (!stored.store(begins, now, deadline)) {
             return false;
         }
         loaded = stored;
-        if (stored.needsSnapshot()) {
+        if (stored.needsSnapshot(now, memory.isShortFor(owner))) {
+            var writing = Deadline.in(environment.writeTimeout());
             try {
-                stored.snapshot(now, deadline);
+                loaded = null;
+                if (stored.flush(now, writing)) {
+                    loaded = stored;
+                    stored.snapshot(now, writing);
+                }
             } catch (KeptlogException e) {
                 LOG.debug("A snapshot of claims must wait: partition={} group={}: {}", ref(), groupId, e.reason());
             }
@@ -363,27 +582,65 @@ final class PartitionClaims {
     /** Lets {@link #needsTick} and the memory budget know the state without the lock. */
     private void publish() {
         StoredMachine stored = loaded;
-        long bytes = stored == null ? 0 : OWN_BYTES + stored.heapBytes();
-        memory.charge(topicKey, bytes - chargedBytes);
+        long bytes = stored == null ? 0 : ClaimMemory.GROUP_BYTES + stored.heapBytes();
+        memory.charge(owner, chargedBytes, bytes);
         chargedBytes = bytes;
         nextExpiryMillis =
                 stored == null ? Long.MAX_VALUE : stored.machine.state().claims.nextExpiryMillis();
         heldUntilMillis = stored == null ? 0 : stored.machine.heldUntilMillis();
-        hasDeadLetters = stored != null && !stored.machine.state().dead.isEmpty();
+        hasDeadLetters = stored != null && stored.machine.state().window.count(Tally.BLOCKED) > 0;
+        hasCopies = stored != null
+                && stored.machine.state().window.count(Tally.ALL)
+                        > stored.machine.state().window.count(Tally.IN_PLACE);
+        large = stored != null && stored.recordBytes() > IDLE_RECORDS_MAX_BYTES && hasManyJobs(stored);
+        canGiveUp = stored != null && hasManyJobs(stored) && stored.machine.intake.rereadable() > 2 * Intake.JOBS_MIN;
+        fullOfMoved = stored != null && hasCopies && stored.machine.intake.isFullOfMoved();
         mustPause = stored != null && stored.machine.mustPause();
+    }
+
+    private static boolean hasManyJobs(StoredMachine stored) {
+        return stored.machine.state().window.count(Tally.ALL) > Page.JOBS_MAX;
     }
 
     // --- without a call ---
 
     boolean needsTick() {
         Group group = group(environment.catalog().state());
-        return group == null || isOver(group) || nextExpiryMillis <= nowMillis() || needsFollowUp(group);
+        return group == null
+                || isOver(group)
+                || nextExpiryMillis <= nowMillis()
+                || needsFollowUp(group)
+                || mustMakeRoom();
+    }
+
+    private boolean mustMakeRoom() {
+        return fullOfMoved || (canGiveUp && memory.mustGiveUp(owner));
+    }
+
+    private void makeRoom(Deadline deadline) {
+        step(Caller.LOOKER, deadline, machine -> {
+            if (machine.intake.isFullOfMoved()) {
+                LOG.warn(
+                        "A group has no room for new messages, and forgets its oldest moved dead letters. They stay in their topic, but"
+                                + " can no longer be retried: partition={} group={} messages={}",
+                        ref(),
+                        groupId,
+                        machine.intake.forgetOldestMoved());
+            } else if (!memory.mustGiveUp(owner) || !machine.intake.giveUpNewest()) {
+                return false;
+            }
+            machine.state().window.rest();
+            Optional.ofNullable(loaded).ifPresent(StoredMachine::oweSnapshot);
+            return true;
+        });
+        wakeWaiters();
     }
 
     private boolean isOver(Group group) {
         return nowMillis() - usedAtMillis > IDLE_MILLIS
                 && nextExpiryMillis == Long.MAX_VALUE
                 && nowMillis() >= heldUntilMillis
+                && !large
                 && !owesFollowUp(group);
     }
 
@@ -394,8 +651,10 @@ final class PartitionClaims {
         if (group == null || log.status().state() == LogStatus.State.CLOSED) {
             retire(false, deadline);
         } else if (nextExpiryMillis <= nowMillis() || needsFollowUp(group)) {
-            step(false, deadline, machine -> true);
+            step(Caller.SERVER, deadline, machine -> true);
             followUp(deadline);
+        } else if (mustMakeRoom()) {
+            makeRoom(deadline);
         } else if (isOver(group)) {
             retire(true, deadline);
         }
@@ -446,24 +705,24 @@ final class PartitionClaims {
             environment.actions().get().pause(group.topic, group.entry, reason);
             LOG.warn("A group has paused itself: partition={} group={}: {}", ref(), groupId, reason);
         }
-        step(false, deadline, machine -> {
+        step(Caller.SERVER, deadline, machine -> {
             machine.paused();
             return true;
         });
     }
 
     private void passDeadLetters(Group group, Deadline deadline) {
-        List<DeadLetter> letters = step(false, deadline, machine -> machine.deadLetters(DEAD_LETTERS_AT_ONCE)).result;
+        List<DeadLetter> letters =
+                step(Caller.SERVER, deadline, machine -> machine.deadLetters(DEAD_LETTERS_AT_ONCE)).result;
         if (letters.isEmpty()) {
             return;
         }
         boolean skip = group.options().deadLetterTopic() == null;
-        List<DeadLetter> passed = skip
-                ? letters
-                : letters.subList(
-                        0, environment.actions().get().copyDeadLetters(group.topic, group.entry, log, letters));
-        step(false, deadline, machine -> {
-            machine.passed(passed);
+        List<Optional<Copy>> copies = skip
+                ? Collections.nCopies(letters.size(), Optional.empty())
+                : environment.actions().get().copyDeadLetters(group.topic, group.entry, log, letters);
+        step(Caller.SERVER, deadline, machine -> {
+            machine.passed(letters, copies);
             return true;
         });
         if (skip) {
@@ -471,7 +730,7 @@ final class PartitionClaims {
                     "Dead letters were skipped: partition={} group={} offsets={}",
                     ref(),
                     groupId,
-                    passed.stream().map(DeadLetter::offset).toList());
+                    letters.stream().map(DeadLetter::offset).toList());
         }
     }
 
@@ -488,11 +747,11 @@ final class PartitionClaims {
             StoredMachine stored = loaded;
             retired = true;
             loaded = null;
-            if (inOrder && stored != null) {
+            if (inOrder && stored != null && !sketch) {
                 Now now = environment.clock().get();
                 Group group = group(environment.catalog().state());
                 if (group != null) {
-                    stored.machine.advance(now, group.options());
+                    stored.machine.advance(now, group.options(), false);
                     stored.machine.unguard();
                     if (stored.store(false, now, deadline)) {
                         stored.shrink(now, deadline);

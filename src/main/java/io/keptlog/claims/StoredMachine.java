@@ -12,16 +12,25 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A {@link ClaimMachine} with the records that it was replayed from and that it appends to. After a {@link #store} that did not succeed, the machine is
  * ahead of its records and must be given up. Not thread-safe.
  */
 final class StoredMachine {
-    /** A snapshot follows when the records since the last one are larger than this and than that snapshot. */
+    private static final Logger LOG = LoggerFactory.getLogger(StoredMachine.class);
+    /** A snapshot follows when the records since the last one are larger than this, and than a part of that snapshot. */
     private static final int SNAPSHOT_AFTER_BYTES = 64 << 10;
+    /** Beyond this size, that part is a quarter. Up to it, it is the whole. */
+    private static final int SMALL_SNAPSHOT_BYTES = 1 << 20;
+    /** Or when a replay would take about a second for unpacking and packing pages. */
+    private static final int SNAPSHOT_AFTER_PACKINGS = 30_000;
 
+    private static final long AFTER_FAILED_SNAPSHOT_MILLIS = 5_000;
     private static final int SNAPSHOT_PART_BYTES = 256 << 10;
     /** The store keeps the records in memory, each in an object. */
     private static final int RECORD_OBJECT_BYTES = 64;
@@ -37,11 +46,15 @@ final class StoredMachine {
     /** Whether the records are one snapshot without claims, which another could not improve on. */
     private boolean shrunk;
 
-    /** @param bootId as for {@link ClaimMachine} */
+    private boolean snapshotOwed;
+    private long snapshotNotBeforeMillis;
+
+    /** @param storesJobs as for {@link ClaimMachine}, like the boot id */
     StoredMachine(
             ClaimLog records,
             PartitionLog log,
             GroupOptions options,
+            boolean storesJobs,
             @Nullable String bootId,
             RandomGenerator random,
             Now now) {
@@ -50,19 +63,44 @@ final class StoredMachine {
         position = replay.position();
         writtenEnd = replay.end();
         List<ClaimRecord> found = replay.records();
-        ClaimState state = found.isEmpty() ? new ClaimState(start(log, options)) : ClaimState.replay(found, now);
-        machine = new ClaimMachine(state, options, bootId, random, now);
+        ClaimState state;
+        if (found.isEmpty()) {
+            state = new ClaimState(options.order(), start(log, options));
+        } else if (lacksPages(found)) {
+            LOG.warn(
+                    "The records of a group are incomplete, so all messages after its stored offset come again: partition={}",
+                    log.spec().ref());
+            state = new ClaimState(options.order(), found.getLast().offset() + 1);
+            snapshotOwed = true;
+        } else {
+            state = ClaimState.replay(found, options.order(), now);
+        }
+        machine = new ClaimMachine(state, options, storesJobs, bootId, random, now);
         if (!found.isEmpty()) {
             ClaimRecord last = found.getLast();
             keepFrom = last.keepFrom();
-            bytesSinceSnapshot = bytes(found);
+            snapshotBytes = bytes(found.stream()
+                    .takeWhile(record -> JobCodec.isPage(record.body()))
+                    .toList());
+            bytesSinceSnapshot = bytes(found) - snapshotBytes;
             shrunk = state.claims.isEmpty()
                     && (found.size() == 1 || found.get(found.size() - 2).keepFrom() != keepFrom);
             long endBefore = found.get(Math.max(0, found.size() - 2)).end();
             if (last.end() < endBefore) {
-                machine.report(new Gap(last.end(), endBefore, Gap.Reason.RECOVERY));
+                machine.intake.report(new Gap(last.end(), endBefore, Gap.Reason.RECOVERY));
             }
         }
+    }
+
+    /** A damaged journal can have lost some pages of a snapshot, whose jobs would then count as finished. */
+    private static boolean lacksPages(List<ClaimRecord> found) {
+        long first = found.getLast().keepFrom();
+        int pages = (int) found.stream()
+                .takeWhile(record -> JobCodec.isPage(record.body()))
+                .count();
+        return pages > 0
+                && IntStream.rangeClosed(0, pages)
+                        .anyMatch(i -> i == found.size() || found.get(i).number() != first + i);
     }
 
     private long start(PartitionLog log, GroupOptions options) {
@@ -90,10 +128,12 @@ final class StoredMachine {
      * @return false if the machine was no longer {@link #isCurrent current}
      */
     boolean store(boolean alsoTheStart, Now now, Deadline deadline) {
-        List<Change> changes = machine.takeChanges();
-        if (changes.isEmpty() && !(alsoTheStart && machine.state().floor() - 1 != position.offset())) {
-            return true;
-        }
+        boolean needed = machine.changes.mustBeStored()
+                || (alsoTheStart && machine.state().window.floor() - 1 != position.offset());
+        return !needed || append(machine.changes.take(), now, deadline);
+    }
+
+    private boolean append(List<Change> changes, Now now, Deadline deadline) {
         List<ClaimRecord> batch = number(ChangeCodec.encode(now.wallMillis(), changes, Integer.MAX_VALUE), keepFrom);
         if (!append(batch, deadline)) {
             return false;
@@ -105,26 +145,66 @@ final class StoredMachine {
         return true;
     }
 
-    boolean needsSnapshot() {
-        return bytesSinceSnapshot > Math.max(SNAPSHOT_AFTER_BYTES, snapshotBytes);
+    /** The next step ends with a snapshot, to free the memory of the last one. */
+    void oweSnapshot() {
+        snapshotOwed = true;
     }
 
-    /** Replaces the records by a snapshot, if there are any. A failure leaves the machine as good as it was. */
+    boolean needsSnapshot(Now now, boolean shortOfMemory) {
+        snapshotOwed |= machine.takePausesShifted();
+        Window window = machine.state().window;
+        long allowedBytes = Math.max(Math.min(snapshotBytes, SMALL_SNAPSHOT_BYTES), snapshotBytes / 4);
+        // A page that has changed is in memory twice: as it is, and as the last snapshot has it.
+        boolean wasteful = shortOfMemory
+                && bytesSinceSnapshot + window.packedBytes() > Math.max(SNAPSHOT_AFTER_BYTES, snapshotBytes / 8);
+        boolean ofJobs = machine.changes.storesJobs() && (wasteful || window.packings() > SNAPSHOT_AFTER_PACKINGS);
+        return now.millis() >= snapshotNotBeforeMillis
+                && (snapshotOwed || ofJobs || bytesSinceSnapshot > Math.max(SNAPSHOT_AFTER_BYTES, allowedBytes));
+    }
+
+    /** Stores the changes that wait for another, as a snapshot needs it. Returns false, and fails, like {@link #store}. */
+    boolean flush(Now now, Deadline deadline) {
+        List<Change> derived = machine.changes.take();
+        return derived.isEmpty() || append(derived, now, deadline);
+    }
+
+    /** Replaces the records by a snapshot, if there are any. Call {@link #flush} first. A failure leaves the machine as good as it was. */
     void snapshot(Now now, Deadline deadline) {
-        if (position.number() > 0) {
-            List<byte[]> parts =
-                    ChangeCodec.encode(now.wallMillis(), machine.state().snapshot(now.millis()), SNAPSHOT_PART_BYTES);
-            List<ClaimRecord> batch = number(parts, position.number() + 1);
-            if (append(batch, deadline)) {
-                snapshotBytes = bytes(batch);
-                bytesSinceSnapshot = 0;
-            }
+        if (position.number() == 0) {
+            return;
         }
+        snapshotNotBeforeMillis = now.millis() + AFTER_FAILED_SNAPSHOT_MILLIS;
+        ClaimState state = machine.state();
+        var bodies = new ArrayList<byte[]>();
+        if (machine.changes.storesJobs()) {
+            bodies.addAll(state.window.packAll());
+        }
+        bodies.addAll(ChangeCodec.encode(
+                now.wallMillis(),
+                machine.changes.storesJobs()
+                        ? state.snapshotBesidesPages()
+                        : state.snapshotOfEarlierFormat(now.wallMillis()),
+                SNAPSHOT_PART_BYTES));
+        List<ClaimRecord> all = number(bodies, position.number() + 1);
+        // In parts, because the store copies what it is given, and other groups wait meanwhile.
+        for (int from = 0, to = 0; from < all.size(); from = to) {
+            for (long partBytes = 0; to < all.size() && partBytes < SNAPSHOT_PART_BYTES; to++) {
+                partBytes += all.get(to).size();
+            }
+            if (!append(all.subList(from, to), deadline)) {
+                return;
+            }
+            bytesSinceSnapshot += bytes(all.subList(from, to));
+        }
+        snapshotBytes = bytes(all);
+        bytesSinceSnapshot = 0;
+        snapshotOwed = false;
+        snapshotNotBeforeMillis = 0;
     }
 
     /** For an idle group. Writes nothing if it has written nothing since it was last shrunk. */
     void shrink(Now now, Deadline deadline) {
-        if (!shrunk && machine.state().claims.isEmpty()) {
+        if (!shrunk && position.number() > 0 && machine.state().claims.isEmpty() && flush(now, deadline)) {
             snapshot(now, deadline);
         }
     }
@@ -137,8 +217,8 @@ final class StoredMachine {
             batch.add(new ClaimRecord(
                     position.number() + 1 + batch.size(),
                     last ? lastKeepsFrom : keepFrom,
-                    state.floor() - 1,
-                    state.end(),
+                    state.window.floor() - 1,
+                    state.window.end(),
                     body));
         }
         return batch;
@@ -167,7 +247,12 @@ final class StoredMachine {
         return new Written(writtenEnd, guardEnd, position.offset());
     }
 
+    /** What stays in the store's memory when this object is given up. */
+    long recordBytes() {
+        return snapshotBytes + bytesSinceSnapshot;
+    }
+
     long heapBytes() {
-        return machine.state().heapBytes() + snapshotBytes + bytesSinceSnapshot;
+        return machine.state().heapBytes() + machine.changes.heapBytes() + snapshotBytes + bytesSinceSnapshot;
     }
 }

@@ -1,202 +1,132 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-import io.keptlog.claims.Message.Phase;
+import com.google.common.collect.Comparators;
+import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.GroupOptions.Order;
+import io.keptlog.domain.claims.Progress;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
-import java.util.Iterator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.PriorityQueue;
-import java.util.TreeMap;
-import java.util.TreeSet;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The unfinished messages that a group has looked at, and which of them can be claimed. The messages of a key form a chain, of which only the first is
- * ready. Keys are not stored: after a start, a message joins its chain when the log is read again up to it. Not thread-safe.
+ * The unfinished jobs before {@link #end}, and which of them can be claimed. A message before the end that has no job is finished. The jobs of a key form
+ * a chain in the order in which they became due, and only the first of a chain is ready. Not thread-safe.
  */
 final class Window {
-    private static final int PAGE_BITS = 5;
-    private static final int PAGE_MASK = (1 << PAGE_BITS) - 1;
-    private static final Comparator<Message> BY_OFFSET = (a, b) -> Long.compare(a.offset, b.offset);
+    private static final Comparator<Job> BY_OFFSET = (a, b) -> Long.compare(a.offset, b.offset);
+    private static final long KEY_OF_PARTITION = 1;
 
-    /** Pages of consecutive offsets: a map entry for each message would take as much memory as the message. */
-    private final TreeMap<Long, @Nullable Message[]> pages = new TreeMap<>();
+    private final JobPages pages = new JobPages();
+    private final KeyIndex firstOfKey = new KeyIndex();
+    private final Order order;
+    private long end;
 
-    private final TreeSet<Message> lastOfKey = new TreeSet<>((a, b) -> Long.compare(a.key, b.key));
-    private final TreeSet<Message> ready = new TreeSet<>(BY_OFFSET);
-    private final TreeSet<Message> pausing =
-            new TreeSet<>(Comparator.<Message>comparingLong(m -> m.dueMillis).thenComparing(BY_OFFSET));
-    private int size;
-    private long indexedEnd;
-
-    int size() {
-        return size;
+    Window(Order order, long start) {
+        this.order = order;
+        this.end = start;
     }
 
-    /** The keys of all unfinished messages before this offset are known. */
-    long indexedEnd() {
-        return indexedEnd;
+    // --- looking ---
+
+    /** The group knows nothing of the messages from this offset on. */
+    long end() {
+        return end;
     }
 
-    /** Call when no unfinished message lies between the indexed end and this offset. */
-    void skipTo(long offset) {
-        indexedEnd = Math.max(indexedEnd, offset);
+    /** The oldest message that is not finished, and was not moved. */
+    long floor() {
+        var inPlace = pages.having(Tally.IN_PLACE);
+        return inPlace.isEmpty() ? end : inPlace.iterator().next().summary.firstInPlace();
     }
 
     @Nullable
-    Message get(long offset) {
-        @Nullable Message[] page = pages.get(offset >> PAGE_BITS);
-        return page == null ? null : page[(int) offset & PAGE_MASK];
+    Job get(long offset) {
+        pages.trim();
+        return pages.get(offset);
     }
 
-    private Message getOrAdd(long offset) {
-        @Nullable Message[] page = pages.computeIfAbsent(offset >> PAGE_BITS, number -> new Message[PAGE_MASK + 1]);
-        Message message = page[(int) offset & PAGE_MASK];
-        if (message == null) {
-            message = new Message(offset);
-            page[(int) offset & PAGE_MASK] = message;
-            size++;
-        }
-        return message;
+    @Nullable
+    Job next(Tally tally, long offset) {
+        return tally == Tally.ALL ? pages.next(offset) : pages.next(tally, offset);
     }
 
-    /** In the order of their offsets. */
-    Stream<Message> all() {
-        return pages.values().stream().flatMap(Arrays::stream).filter(Objects::nonNull);
+    /** Ascending, and lazy. */
+    Stream<Job> all(Tally tally, long fromOffset) {
+        return Stream.iterate(next(tally, fromOffset), Objects::nonNull, job -> next(tally, job.offset + 1));
     }
 
-    /**
-     * Adds what the log says of the next unfinished message.
-     *
-     * @param dueMillis when its delay ends, or 0
-     */
-    void index(long offset, long key, int payloadBytes, long dueMillis) {
-        Message message = getOrAdd(offset);
-        message.key = key;
-        message.payloadBytes = payloadBytes;
-        if (message.claim == 0) {
-            message.dueMillis = dueMillis;
-        }
-        if (key != Message.NO_KEY && !lastOfKey.add(message)) {
-            Message last = Objects.requireNonNull(lastOfKey.floor(message));
-            last.after = message;
-            message.before = last;
-            lastOfKey.remove(last);
-            lastOfKey.add(message);
-        }
-        indexedEnd = offset + 1;
-        offer(message);
+    int count(Tally tally) {
+        return pages.count(tally);
     }
 
-    void mark(long offset, Change.Marked change, long dueMillis) {
-        Message message = getOrAdd(offset);
-        withdraw(message);
-        message.phase = change.phase();
-        message.deliveries = (short) change.deliveries();
-        message.alone = change.alone();
-        message.claim = change.claim();
-        message.dueMillis = dueMillis;
-        offer(message);
+    long held() {
+        return pages.held();
     }
 
-    /** @param to exclusive */
-    void remove(long from, long to) {
-        Iterator<@Nullable Message[]> touched = pages.subMap(from >> PAGE_BITS, true, (to - 1) >> PAGE_BITS, true)
-                .values()
-                .iterator();
-        while (touched.hasNext()) {
-            @Nullable Message[] page = touched.next();
-            boolean empty = true;
-            for (int i = 0; i < page.length; i++) {
-                Message message = page[i];
-                if (message != null && message.offset >= from && message.offset < to) {
-                    page[i] = null;
-                    unlink(message);
-                } else {
-                    empty &= message == null;
-                }
-            }
-            if (empty) {
-                touched.remove();
-            }
-        }
+    boolean isHeld(Job job) {
+        return job.isUntried() && job.before != Job.NONE && first(job).holdsItsKey();
     }
 
-    private void unlink(Message message) {
-        withdraw(message);
-        size--;
-        Message before = message.before;
-        Message after = message.after;
-        if (before != null) {
-            before.after = after;
-        }
-        if (after != null) {
-            after.before = before;
-            offer(after);
-        } else if (message.key != Message.NO_KEY) {
-            lastOfKey.remove(message);
-            if (before != null) {
-                lastOfKey.add(before);
-            }
-        }
-    }
-
-    private boolean isNext(Message message) {
-        return message.phase == Phase.WAITING && message.before == null && message.offset < indexedEnd;
-    }
-
-    private void offer(Message message) {
-        if (isNext(message)) {
-            (message.dueMillis == 0 ? ready : pausing).add(message);
-        }
-    }
-
-    private void withdraw(Message message) {
-        if (isNext(message)) {
-            (message.dueMillis == 0 ? ready : pausing).remove(message);
-        }
-    }
-
-    /** When the next pause ends; {@link Long#MAX_VALUE} if there is none. */
+    /** Unix time; {@link Long#MAX_VALUE} if no job waits for its time. */
     long nextDueMillis() {
-        return pausing.isEmpty() ? Long.MAX_VALUE : pausing.first().dueMillis;
+        return pages.nextDueMillis();
     }
 
-    /** @param full whether a limit of the claim keeps further messages out */
-    record Pick(List<Message> messages, boolean full) {}
+    /** The jobs behind which most others wait. */
+    List<Progress.Blocking> blocking(int max) {
+        return pages.having(Tally.ALL).stream()
+                .filter(page -> page.summary.followersMax() > 0)
+                .collect(Comparators.greatest(max, Comparator.comparingInt((Page page) -> page.summary.followersMax())))
+                .stream()
+                .flatMapToLong(page -> Arrays.stream(pages.offsetsOnPage(page.from, job -> job.followers > 0)))
+                .distinct()
+                .mapToObj(offset -> new Progress.Blocking(offset, require(offset).followers))
+                .sorted(Comparator.comparingInt(one -> -one.waiting()))
+                .limit(max)
+                .toList();
+    }
+
+    /** The lowest offset of a copy in each place, among the pages that have jobs of this kind. */
+    Map<Copy.Place, Long> oldestCopies(Tally tally) {
+        Map<Copy.Place, Long> oldest = new HashMap<>();
+        pages.having(tally)
+                .forEach(page ->
+                        page.summary.oldestCopies().forEach((place, offset) -> oldest.merge(place, offset, Math::min)));
+        return oldest;
+    }
+
+    /** @param full whether a limit of the claim keeps further jobs out */
+    record Pick(List<Job> jobs, boolean full) {}
 
     /**
-     * The oldest messages that one claim can take.
+     * The oldest jobs that one claim can take.
      *
-     * @param below no message from this offset on is taken
-     * @param comesAlone whether a message must have its claim to itself
+     * @param comesAlone whether a job must have its claim to itself
      */
-    Pick pick(int maxMessages, long maxBytes, long below, Predicate<Message> comesAlone, long nowMillis) {
-        while (nextDueMillis() <= nowMillis) {
-            Message due = pausing.removeFirst();
-            due.dueMillis = 0;
-            ready.add(due);
-        }
-        var picked = new ArrayList<Message>();
+    Pick pick(int maxMessages, long maxBytes, Predicate<Job> comesAlone) {
+        var picked = new ArrayList<Job>();
         var followers = new PriorityQueue<>(BY_OFFSET);
-        Iterator<Message> heads = ready.iterator();
-        Message head = heads.hasNext() ? heads.next() : null;
+        Job head = next(Tally.READY, 0);
         long bytes = 0;
         while (picked.size() < maxMessages) {
-            Message next = followers.peek();
+            Job next = followers.peek();
             if (head != null && (next == null || head.offset < next.offset)) {
                 next = head;
-                head = heads.hasNext() ? heads.next() : null;
+                head = picked.size() + 1 < maxMessages ? next(Tally.READY, head.offset + 1) : null;
             } else {
                 followers.poll();
             }
-            if (next == null || next.offset >= below) {
+            if (next == null) {
                 return new Pick(picked, false);
             }
             bytes += next.payloadBytes;
@@ -204,24 +134,234 @@ final class Window {
                 return new Pick(picked.isEmpty() ? List.of(next) : picked, true);
             }
             picked.add(next);
-            Message follower = next.after;
-            if (follower != null && follower.phase == Phase.WAITING && follower.dueMillis <= nowMillis) {
+            // A worker takes the jobs of a claim by offset, so one that became due late waits for the next claim.
+            Job follower = next.after > next.offset && picked.size() < maxMessages ? get(next.after) : null;
+            if (follower != null && follower.phase == Phase.WAITING) {
                 followers.add(follower);
             }
         }
         return new Pick(picked, true);
     }
 
-    /** The first message of each key that holds others back, with their number. */
-    Stream<Map.Entry<Message, Integer>> chains() {
-        return lastOfKey.stream().filter(last -> last.before != null).map(last -> {
-            int waiting = 0;
-            Message first = last;
-            while (first.before != null) {
-                waiting += first.phase == Phase.WAITING ? 1 : 0;
-                first = first.before;
+    // --- changing ---
+
+    /** The messages from the end up to this offset become jobs that are not read yet. */
+    void extendTo(long offset) {
+        while (end < offset) {
+            pages.append(end++);
+            pages.trim();
+        }
+    }
+
+    /** Adds what the log says of a message. */
+    void read(Job seen) {
+        extendTo(seen.offset + 1);
+        Job known = pages.get(seen.offset);
+        if (known != null && !known.read) {
+            update(seen.offset, job -> {
+                job.read = true;
+                job.key = seen.key;
+                job.payloadBytes = seen.payloadBytes;
+                if (job.claim == 0) {
+                    job.phase = seen.phase;
+                    job.dueMillis = seen.dueMillis;
+                }
+            });
+        }
+    }
+
+    /** Forgets what the log has said of the jobs from this offset on that nobody has touched. */
+    void unread(long fromOffset) {
+        for (Job job = pages.next(fromOffset); job != null; job = pages.next(job.offset + 1)) {
+            if (job.claim == 0 && job.read) {
+                update(job.offset, same -> {
+                    same.read = false;
+                    same.key = Job.NO_KEY;
+                    same.payloadBytes = 0;
+                    same.phase = Phase.WAITING;
+                    same.dueMillis = 0;
+                });
             }
-            return Map.entry(first, waiting);
-        });
+        }
+    }
+
+    /** Ends the pauses and schedules up to this time. Jobs of a key that become due together keep the order of their offsets. */
+    void wake(long wallMillis) {
+        for (long page : pages.pagesDueBy(wallMillis)) {
+            for (long offset :
+                    pages.offsetsOnPage(page, job -> job.phase.waitsForItsTime() && job.dueMillis <= wallMillis)) {
+                update(offset, job -> job.phase = Phase.WAITING);
+            }
+        }
+    }
+
+    /** For a wall clock that was set: a pause keeps its length. */
+    void shiftPauses(long millis) {
+        for (Job job = next(Tally.RETRYING, 0); job != null; job = pages.next(job.offset + 1)) {
+            if (job.phase == Phase.PAUSED) {
+                pages.edit(job.offset).dueMillis += millis;
+            }
+        }
+    }
+
+    /** Changes a job that exists, and keeps its chain in step. */
+    void update(long offset, Consumer<Job> change) {
+        Job job = pages.edit(offset);
+        long chainBefore = chain(job);
+        count(job, chainBefore, -1);
+        change.accept(job);
+        long chainNow = chain(job);
+        if (chainNow != chainBefore) {
+            if (chainBefore != Job.NO_KEY) {
+                leave(job, chainBefore);
+            }
+            if (chainNow != Job.NO_KEY) {
+                join(job, chainNow);
+            }
+        }
+        count(job, chainNow, 1);
+        pages.trim();
+    }
+
+    /**
+     * Finishes messages.
+     *
+     * @param to exclusive
+     * @param which of the jobs between them
+     */
+    void finish(long from, long to, Tally which) {
+        extendTo(from);
+        long at = from;
+        while (at < Math.min(to, end)) {
+            Job job = next(which, at);
+            if (job == null || job.offset >= to) {
+                break;
+            }
+            update(job.offset, same -> same.read = false);
+            pages.remove(job.offset);
+            at = job.offset + 1;
+        }
+        end = Math.max(end, to);
+    }
+
+    /** Other messages will get the offsets from this one on. */
+    void cutAt(long logEnd) {
+        finish(logEnd, end, Tally.ALL);
+        end = logEnd;
+    }
+
+    // --- chains ---
+
+    /** {@link Job#NO_KEY} if the job belongs in none. */
+    private long chain(Job job) {
+        if (!job.read || !job.phase.takesItsKeysTurn()) {
+            return Job.NO_KEY;
+        }
+        return switch (order) {
+            case KEY -> job.key;
+            case PARTITION -> KEY_OF_PARTITION;
+            case NONE -> Job.NO_KEY;
+        };
+    }
+
+    private Job require(long offset) {
+        return Objects.requireNonNull(pages.get(offset));
+    }
+
+    private long firstOf(long chain) {
+        return firstOfKey.find(chain, end, offset -> chain(require(offset)) == chain);
+    }
+
+    private Job first(Job job) {
+        return require(firstOf(chain(job)));
+    }
+
+    /** Adds a job to the counts of the first of its chain, or takes it out of them. */
+    private void count(Job job, long chain, int sign) {
+        if (job.before != Job.NONE) {
+            count(pages.edit(firstOf(chain)), job, sign);
+        }
+    }
+
+    private static void count(Job first, Job follower, int sign) {
+        first.followers += follower.phase == Phase.WAITING || follower.phase == Phase.PAUSED ? sign : 0;
+        first.untriedFollowers += follower.isUntried() ? sign : 0;
+    }
+
+    private void join(Job job, long chain) {
+        long firstOffset = firstOf(chain);
+        if (firstOffset == Job.NONE) {
+            firstOfKey.add(chain, job.offset);
+            return;
+        }
+        Job first = pages.edit(firstOffset);
+        Job last = first.last == Job.NONE ? first : pages.edit(first.last);
+        last.after = job.offset;
+        job.before = last.offset;
+        first.last = job.offset;
+    }
+
+    private void leave(Job job, long chain) {
+        if (job.after != Job.NONE) {
+            pages.edit(job.after).before = job.before;
+        }
+        if (job.before != Job.NONE) {
+            pages.edit(job.before).after = job.after;
+            if (job.after == Job.NONE) {
+                Job first = pages.edit(firstOf(chain));
+                first.last = first.offset == job.before ? Job.NONE : job.before;
+            }
+        } else if (job.after == Job.NONE) {
+            firstOfKey.remove(chain, job.offset);
+        } else {
+            Job next = pages.edit(job.after);
+            next.last = job.last == next.offset ? Job.NONE : job.last;
+            next.followers = job.followers;
+            next.untriedFollowers = job.untriedFollowers;
+            count(next, next, -1);
+            firstOfKey.replace(chain, job.offset, next.offset);
+        }
+        job.before = Job.NONE;
+        job.after = Job.NONE;
+        job.last = Job.NONE;
+        job.followers = 0;
+        job.untriedFollowers = 0;
+    }
+
+    // --- snapshots and memory ---
+
+    /** See {@link JobPages#packAll}. */
+    List<byte[]> packAll() {
+        return pages.packAll();
+    }
+
+    /** Fills a new window from the pages of a snapshot. */
+    void load(List<byte[]> packed, long snapshotEnd) {
+        for (byte[] page : packed) {
+            for (Job job : pages.load(page)) {
+                if (job.before == Job.NONE && chain(job) != Job.NO_KEY) {
+                    firstOfKey.add(chain(job), job.offset);
+                }
+            }
+        }
+        end = snapshotEnd;
+    }
+
+    void rest() {
+        pages.closeAll();
+    }
+
+    /** See {@link JobPages#packedBytes}. */
+    long packedBytes() {
+        return pages.packedBytes();
+    }
+
+    /** See {@link JobPages#packings}. */
+    long packings() {
+        return pages.packings();
+    }
+
+    long heapBytes() {
+        return pages.heapBytes() + firstOfKey.heapBytes();
     }
 }

@@ -3,7 +3,8 @@
  * Claims: a group hands out the messages of a partition on leases. This runs where the partition is written, the same on one node and in a cluster.
  *
  * <p>{@link io.keptlog.claims.ClaimMachine} has the rules and does no I/O. It expresses each decision as {@link io.keptlog.claims.Change}s, which
- * {@link io.keptlog.claims.ClaimState} applies at once and again in a replay. {@link io.keptlog.claims.PartitionClaims} reads the log for the machine and
+ * {@link io.keptlog.claims.ClaimState} applies at once and again in a replay. Its {@link io.keptlog.claims.Window} has every unfinished job, whatever it waits for,
+ * in the packed pages of {@link io.keptlog.claims.JobPages}. {@link io.keptlog.claims.PartitionClaims} reads the log for the machine and
  * stores its changes in a {@link io.keptlog.storage.ClaimLog}.
  */
 @NullMarked

@@ -5,6 +5,7 @@ import io.keptlog.domain.PeriodicTask;
 import io.keptlog.metrics.UsageMeters;
 import io.keptlog.service.groups.DeadLetterService;
 import io.keptlog.service.groups.GroupReset;
+import io.keptlog.service.groups.JobService;
 import io.keptlog.service.groups.LagService;
 import io.keptlog.service.groups.PartitionLags;
 import io.keptlog.service.status.UsageSurvey;
@@ -17,7 +18,14 @@ import org.springframework.context.annotation.Import;
 
 /** What consumer groups need besides their claims: dead letters, resets, and their lag in replies and metrics. */
 @Configuration(proxyBeanMethods = false)
-@Import({DeadLetterService.class, GroupReset.class, PartitionLags.class, LagService.class, UsageSurvey.class})
+@Import({
+    DeadLetterService.class,
+    GroupReset.class,
+    JobService.class,
+    PartitionLags.class,
+    LagService.class,
+    UsageSurvey.class
+})
 class GroupsConfiguration {
     @Bean
     PeriodicTask usageGauges(UsageSurvey survey, Optional<DataDirectory> data, MeterRegistry registry) {

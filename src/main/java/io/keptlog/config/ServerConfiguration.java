@@ -7,6 +7,7 @@ import io.keptlog.access.PasswordCheck;
 import io.keptlog.access.Pbkdf2Passwords;
 import io.keptlog.access.RootUser;
 import io.keptlog.access.Sessions;
+import io.keptlog.claims.ClaimRouter;
 import io.keptlog.config.ServerConfiguration.EdgeAndUsers;
 import io.keptlog.config.ServerLifecycle.LiveReadersLifecycle;
 import io.keptlog.domain.DiskProbeResult;
@@ -42,6 +43,7 @@ import io.keptlog.service.read.LiveReaders;
 import io.keptlog.service.read.OffsetService;
 import io.keptlog.service.read.PollService;
 import io.keptlog.service.retention.RetentionService;
+import io.keptlog.service.retention.RetriedCopies;
 import io.keptlog.service.send.ProduceService;
 import io.keptlog.service.status.ClientRegistry;
 import io.keptlog.service.status.ClusterService;
@@ -223,11 +225,20 @@ public class ServerConfiguration {
             OffsetStore offsets,
             RecoveryReports reports,
             ArchiveService archive,
+            ClaimRouter claims,
             ServiceObserver observer,
             InstantSource clock,
             KeptlogProperties properties) {
         return new RetentionService(
-                catalog, openLogs, offsets, reports, archive, observer, clock, properties.retentionInterval());
+                catalog,
+                openLogs,
+                offsets,
+                reports,
+                archive,
+                new RetriedCopies(catalog, claims)::oldestNeeded,
+                observer,
+                clock,
+                properties.retentionInterval());
     }
 
     // Messages and offsets

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain;
 
+import io.keptlog.domain.claims.JobCounts;
+
 /**
  * How far a consumer or a group is behind, in one partition or in several. All counts but the first two are 0 unless it is a group that claims.
  *
@@ -20,10 +22,11 @@ public record Lag(
         long deadLetters,
         long lost,
         long blocked,
+        JobCounts jobs,
         boolean holdsBackRetention,
         boolean complete) {
-    public static final Lag NONE = new Lag(0, 0, 0, 0, 0, 0, 0, 0, 0, false, true);
-    public static final Lag UNKNOWN = new Lag(0, 0, 0, 0, 0, 0, 0, 0, 0, false, false);
+    public static final Lag NONE = new Lag(0, 0, 0, 0, 0, 0, 0, 0, 0, JobCounts.NONE, false, true);
+    public static final Lag UNKNOWN = new Lag(0, 0, 0, 0, 0, 0, 0, 0, 0, JobCounts.NONE, false, false);
 
     private static final double MILLIS_PER_SECOND = 1_000;
 
@@ -38,6 +41,7 @@ public record Lag(
                 deadLetters + other.deadLetters,
                 lost + other.lost,
                 blocked + other.blocked,
+                jobs.plus(other.jobs),
                 holdsBackRetention || other.holdsBackRetention,
                 complete && other.complete);
     }

@@ -92,6 +92,9 @@ class OpenApiConfiguration {
             "releaseClaim",
             "retryBlockedMessage",
             "skipBlockedMessage",
+            "listJobs",
+            "retryJobs",
+            "skipJobs",
             "resetConsumerGroup",
             "storeConsumerOffset",
             "deleteConsumerOffset");

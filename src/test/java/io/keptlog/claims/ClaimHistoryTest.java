@@ -10,12 +10,20 @@ import io.keptlog.domain.Durability;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.ClaimCall.Decide.Action;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions.Order;
+import io.keptlog.domain.claims.JobCounts;
+import io.keptlog.domain.claims.JobPage.Listed;
+import io.keptlog.domain.claims.JobState;
+import io.keptlog.domain.claims.Progress;
+import io.keptlog.storage.Format;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
@@ -23,7 +31,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Random workers, some of them stale, with kills, power cuts, resets and a wall clock that jumps. A seed repeats its calls, though not the moments at which
+ * Random workers, some of them stale, and an operator who retries and skips, with scheduled jobs, kills, power cuts, resets and a wall clock that jumps. A seed repeats its calls, though not the moments at which
  * the journal compacts. {@code -Dclaims.histories=N} runs more of them.
  */
 class ClaimHistoryTest {
@@ -50,7 +58,10 @@ class ClaimHistoryTest {
                         0,
                         "deadLetterTopic",
                         TestOptions.DEAD_LETTERS))) {
-            new History(node, new ClaimsModel(order, node.keys), new Random(seed), level).run();
+            if (seed / 6 % 3 == 2) {
+                node.catalog.upgradingFrom(Format.EVENTS);
+            }
+            new History(node, new ClaimsModel(order, node.keys, node.times), new Random(seed), level).run();
         }
     }
 
@@ -70,10 +81,17 @@ class ClaimHistoryTest {
 
         void run() {
             for (int step = 0; step < STEPS; step++) {
+                if (step == STEPS / 2) {
+                    node.catalog.upgradingFrom(Format.JOBS);
+                }
+                model.clockShows(node.wallMillis);
                 act();
+                model.clockShows(node.wallMillis);
                 check();
             }
             node.deadLetterTopicFails = false;
+            decide(Action.RETRY, node.list(ClaimsNode.all(JobState.SCHEDULED)));
+            decide(Action.RETRY, node.list(ClaimsNode.all(JobState.DEAD)));
             for (int round = 0; round < 10_000 && node.progress().lag() > 0; round++) {
                 Grant claim = claim(50);
                 if (claim.isEmpty()) {
@@ -98,10 +116,15 @@ class ClaimHistoryTest {
 
         private void act() {
             int dice = random.nextInt(1_000);
-            if (dice < 150) {
-                node.produce(random.ints(1 + random.nextInt(6), 0, 8)
-                        .mapToObj(key -> key == 0 ? null : "k" + key)
-                        .toArray(String[]::new));
+            if (dice < 40 && node.catalog.uses(Format.JOBS)) {
+                operate();
+            } else if (dice < 150) {
+                boolean later = node.catalog.uses(Format.JOBS) && random.nextInt(4) == 0;
+                node.produceFor(
+                        later ? node.wallMillis + random.nextInt(20_000) : 0,
+                        random.ints(1 + random.nextInt(6), 0, 8)
+                                .mapToObj(key -> key == 0 ? null : "k" + key)
+                                .toArray(String[]::new));
             } else if (dice < 480) {
                 claim(1 + random.nextInt(6));
             } else if (dice < 880 && !claims.isEmpty()) {
@@ -114,6 +137,44 @@ class ClaimHistoryTest {
                 node.deadLetterTopicFails = random.nextInt(4) == 0;
             } else {
                 disturb();
+            }
+        }
+
+        /** The counts agree with the list, and some of its jobs are retried or skipped. */
+        private void operate() {
+            List<Listed> jobs = node.list(ClaimsNode.all(null));
+            Map<JobState, Long> listed =
+                    jobs.stream().collect(Collectors.groupingBy(Listed::state, Collectors.counting()));
+            Progress progress = node.progress();
+            JobCounts counts = progress.jobs();
+            assertThat(List.of(JobState.values()).stream().map(state -> listed.getOrDefault(state, 0L)))
+                    .containsExactly(
+                            (long) progress.claimed(),
+                            (long) progress.retrying(),
+                            counts.scheduled(),
+                            counts.held(),
+                            counts.dead());
+            decide(
+                    random.nextInt(3) == 0 ? Action.SKIP : Action.RETRY,
+                    jobs.stream().filter(job -> random.nextInt(4) == 0).toList());
+        }
+
+        private void decide(Action action, List<Listed> jobs) {
+            check();
+            if (!jobs.isEmpty()) {
+                node.decide(
+                        action,
+                        ClaimsNode.named(jobs.stream().mapToLong(Listed::offset).toArray()));
+            }
+            for (Listed job : jobs) {
+                if (job.state() == JobState.RUNNING) {
+                    continue;
+                }
+                if (action == Action.SKIP) {
+                    model.skipped(job.offset());
+                } else {
+                    model.retried(job.offset(), job.moved());
+                }
             }
         }
 
@@ -143,7 +204,7 @@ class ClaimHistoryTest {
                     model.extended(claim, node.millis + lease);
                 } else {
                     node.call(new ClaimCall.Release(
-                            USER, claim.token(), List.of(Outcome.values()).get(dice - 7), some, null, null));
+                            USER, claim.token(), List.of(Outcome.values()).get(dice - 7), some, null, null, null));
                     model.released(claim, some);
                 }
             } catch (KeptlogException e) {
@@ -175,7 +236,9 @@ class ClaimHistoryTest {
 
     @Test
     void theModelRejectsHistoriesThatAreBrokenOnPurpose() {
-        var model = new ClaimsModel(Order.KEY, List.of("a", "a", "b", "c"));
+        var model = new ClaimsModel(Order.KEY, List.of("a", "a", "b", "c", "d"), List.of(0L, 0L, 0L, 0L, 9L));
+        model.clockShows(8);
+        assertThatThrownBy(() -> model.claimed(grant(9, 4), 0)).hasMessage("4 comes before its time");
         assertThatThrownBy(() -> model.claimed(grant(1, 1), 0)).hasMessage("1 overtakes 0");
         model.claimed(grant(2, 2), 0);
         assertThatThrownBy(() -> model.claimed(grant(3, 2), 1_000)).hasMessageContaining("under a running lease");
@@ -188,6 +251,6 @@ class ClaimHistoryTest {
     }
 
     private static Grant grant(long token, long offset) {
-        return new Grant(token, 1_000, new long[] {offset}, new int[] {1}, List.of());
+        return new Grant(token, 1_000, new long[] {offset}, new int[] {1}, List.of(), null);
     }
 }

@@ -21,6 +21,7 @@ import io.keptlog.domain.claims.GroupOptions.Order;
 import io.keptlog.domain.claims.Progress;
 import io.keptlog.domain.claims.Progress.DeadLetter;
 import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.storage.Format;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -215,7 +216,7 @@ class ClaimKeeperTest {
                 node.release(claim, RETRY);
             }
         }
-        assertThat(node.deadLetters).containsExactly(new DeadLetter(1, 3, "the last delivery failed"));
+        assertThat(node.deadLetters).containsExactly(new DeadLetter(1, 3, "the last delivery failed", null));
         assertThat(node.storedOffset()).isEqualTo(2);
     }
 
@@ -224,10 +225,10 @@ class ClaimKeeperTest {
         given();
         node.produce("a", "a", "b", "a");
         Grant claim = node.claim(2);
-        node.call(new ClaimCall.Release(USER, claim.token(), REJECT, List.of(0L), null, "no such customer"));
+        node.call(new ClaimCall.Release(USER, claim.token(), REJECT, List.of(0L), null, "no such customer", null));
         node.restart(false);
         assertThat(node.claim(9).offsets()).containsExactly(2);
-        assertThat(node.progress().blockedMessages()).containsExactly(new DeadLetter(0, 1, "no such customer"));
+        assertThat(node.progress().blockedMessages()).containsExactly(new DeadLetter(0, 1, "no such customer", null));
         refused(ErrorCode.NOT_FOUND, () -> node.call(new ClaimCall.Unblock(1, true)));
 
         node.call(new ClaimCall.Unblock(0, false));
@@ -361,7 +362,7 @@ class ClaimKeeperTest {
         node.cutPower(3);
         produce(1, null);
         node.kill();
-        node.progress();
+        assertThat(node.claim(1).isEmpty()).isTrue();
         node.passes(LEASE + 1);
         assertThat(node.claim(1).offsets()).containsExactly(1);
         assertThat(node.claim(1).offsets()).containsExactly(3);
@@ -383,9 +384,10 @@ class ClaimKeeperTest {
     }
 
     @Test
-    void atTheLimitOfTheWindowNewMessagesWaitAndRetriesGoOn() {
+    void untilAllBrokersAreUpgradedTheWindowIsShortAndRetriesGoOn() {
         given();
-        IntStream.range(0, 100).forEach(i -> produce(ClaimMachine.WINDOW_MAX / 100, "hot"));
+        node.catalog.upgradingFrom(Format.EVENTS);
+        IntStream.range(0, 100).forEach(i -> produce(Intake.SHORT_WINDOW / 100, "hot"));
         node.produce("cold");
         Grant first = node.claim(1);
         assertThat(node.claim(1).isEmpty()).isTrue();
@@ -398,24 +400,19 @@ class ClaimKeeperTest {
     }
 
     @Test
-    void atTheLimitOfRangesOnlyTheHolesAreHandedOut() {
+    void lookingStartsNoLeaseAfterARestart() {
         given();
-        for (int batch = 0; batch < 11; batch++) {
-            node.produce(IntStream.range(0, 2_000)
-                    .mapToObj(i -> i % 2 == 0 ? "hot" : null)
-                    .toArray(String[]::new));
-        }
-        Grant hot = node.claim(1);
-        for (Grant claim = node.claim(1_000); !claim.isEmpty(); claim = node.claim(1_000)) {
-            node.ack(claim);
-        }
-        assertThat(node.progress().hindrance()).contains("10000 acknowledged ranges");
+        produce(1, null);
+        Grant running = node.call(new ClaimCall.Claim(USER, 1, 1, 1_000));
         node.kill();
-        node.ack(hot);
-        for (Grant claim = node.claim(1_000); !claim.isEmpty(); claim = node.claim(1_000)) {
-            node.ack(claim);
-        }
-        assertThat(node.storedOffset()).isEqualTo(21_999);
+        node.progress();
+        node.list(ClaimsNode.all(null));
+        node.passes(5_000);
+        node.tick();
+        assertThat(node.progress().openClaims()).isOne();
+        assertThat(node.claim(1).isEmpty()).isTrue();
+        node.passes(1_000);
+        node.call(new ClaimCall.Extend(USER, running.token(), null));
     }
 
     @Test
@@ -450,20 +447,22 @@ class ClaimKeeperTest {
         IntStream.range(0, 98).forEach(i -> node.ack(node.claim(1)));
         node.passes(2 * ClaimTable.ENDED_KEPT_MILLIS);
         node.tick();
-        assertThat(node.offsets.claims(node.spec, 0).replay().records()).hasSize(1);
+        assertThat(node.offsets.claims(node.spec, 0).replay().records())
+                .as("a page, and the rest")
+                .hasSize(2);
         assertThat(node.progress().blocked()).isEqualTo(1);
         assertThat(node.claim(9).offsets()).containsExactly(99);
     }
 
     @Test
-    void lookingAtAnIdleGroupNeitherKeepsItsWindowNorWritesAnything() {
+    void lookingAtAnIdleGroupWritesNothing() {
         given();
         produce(3, "a");
         node.release(node.claim(1), REJECT);
         assertThat(node.claim(1).isEmpty()).isTrue();
         assertThat(node.progress().blockingKeys()).isNotEmpty();
         onlyLookedAtFor(7);
-        assertThat(node.progress().blockingKeys()).isEmpty();
+        assertThat(node.counts().held()).isEqualTo(2);
         var position = node.offsets.claims(node.spec, 0).position();
         onlyLookedAtFor(20);
         assertThat(node.offsets.claims(node.spec, 0).position()).isEqualTo(position);
@@ -483,7 +482,7 @@ class ClaimKeeperTest {
         produce(1, null);
         node.call(new ClaimCall.Claim(USER, 1, 1, 600_000));
         node.kill();
-        onlyLookedAtFor(11);
+        onlyLookedAtFor(12);
         assertThat(node.deadLetters).hasSize(1);
     }
 

@@ -26,10 +26,29 @@ final class ClaimsModel {
     /** Of these, what must never come again. */
     private final BitSet certain = new BitSet();
 
-    /** @param keys of the log's messages; follows the log */
-    ClaimsModel(Order order, List<String> keys) {
+    /** Retried after they were moved, or due at a time of their own: these have no fixed place in the order of their key. */
+    private final BitSet unordered = new BitSet();
+    /** An operator has made them come before their time, or the wall clock was seen behind it. */
+    private final BitSet due = new BitSet();
+
+    private final List<Long> times;
+
+    /** Both lists follow the log, and have the key and the time of delivery of each message. */
+    ClaimsModel(Order order, List<String> keys, List<Long> times) {
         this.order = order;
         this.keys = keys;
+        this.times = times;
+    }
+
+    /** The server can have seen this time. */
+    void clockShows(long wallMillis) {
+        for (int offset = due.nextClearBit(0); offset < times.size(); offset = due.nextClearBit(offset + 1)) {
+            due.set(offset, times.get(offset) <= wallMillis);
+        }
+    }
+
+    private boolean hasItsPlace(int offset) {
+        return times.get(offset) == 0 && !unordered.get(offset);
     }
 
     private boolean ordered(int earlier, int later) {
@@ -45,13 +64,19 @@ final class ClaimsModel {
             assertThat(certain.get((int) offset))
                     .as("%d comes again after its acknowledgement", offset)
                     .isFalse();
+            if (times.get((int) offset) != 0 && !due.get((int) offset)) {
+                throw new AssertionError(offset + " comes before its time");
+            }
             leases.forEach((other, lease) -> {
                 if (lease.untilMillis >= nowMillis && (other == offset || ordered(other.intValue(), (int) offset))) {
                     throw new AssertionError(offset + " is claimed while " + other + " is under a running lease");
                 }
             });
             for (int earlier = handled.nextClearBit(0); earlier < offset; earlier = handled.nextClearBit(earlier + 1)) {
-                if (ordered(earlier, (int) offset) && !taken.contains(earlier)) {
+                if (ordered(earlier, (int) offset)
+                        && hasItsPlace(earlier)
+                        && !unordered.get((int) offset)
+                        && !taken.contains(earlier)) {
                     throw new AssertionError(offset + " overtakes " + earlier);
                 }
             }
@@ -93,6 +118,19 @@ final class ClaimsModel {
         handled.set((int) offset);
     }
 
+    void retried(long offset, boolean moved) {
+        due.set((int) offset);
+        if (moved) {
+            unordered.set((int) offset);
+            certain.clear((int) offset);
+        }
+    }
+
+    void skipped(long offset) {
+        handled.set((int) offset);
+        certain.set((int) offset);
+    }
+
     /** Somebody has set the stored offset: claims end, and everything after it comes again. */
     void reset(long storedOffset) {
         leases.clear();
@@ -105,6 +143,8 @@ final class ClaimsModel {
     void powerCut(int logEnd, boolean acknowledgementsKept) {
         leases.keySet().removeIf(offset -> offset >= logEnd);
         leases.replaceAll((offset, lease) -> new Lease(lease.token, lease.untilMillis, false));
+        due.clear(logEnd, Integer.MAX_VALUE);
+        unordered.clear(logEnd, Integer.MAX_VALUE);
         handled.clear(logEnd, Integer.MAX_VALUE);
         certain.clear(acknowledgementsKept ? logEnd : 0, Integer.MAX_VALUE);
     }

@@ -16,8 +16,14 @@ import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
+import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.Decided;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.JobChoice;
+import io.keptlog.domain.claims.JobCounts;
+import io.keptlog.domain.claims.JobPage;
+import io.keptlog.domain.claims.JobState;
 import io.keptlog.domain.claims.Progress;
 import io.keptlog.domain.claims.Progress.DeadLetter;
 import io.keptlog.domain.claims.Settled;
@@ -39,9 +45,12 @@ import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
+import java.util.stream.LongStream;
 
 /**
  * One group on one partition, with the real journal on a simulated disk, a log in memory, and clocks that the test turns. It can be stopped, killed and cut
@@ -51,6 +60,7 @@ final class ClaimsNode implements AutoCloseable, GroupActions {
     static final int USER = 7;
     static final long LEASE = 30_000;
     static final ConsumerKey GROUP = new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, 0);
+    static final Copy.Place COPIES = new Copy.Place(1, 0, 5);
     private static final BufferPool POOL = new BufferPool();
 
     final InMemoryCatalog catalog = new InMemoryCatalog();
@@ -58,10 +68,14 @@ final class ClaimsNode implements AutoCloseable, GroupActions {
     /** The key of each message in the log; null for none. */
     final List<String> keys = new ArrayList<>();
 
+    /** The time of delivery of each message; 0 for none. */
+    final List<Long> times = new ArrayList<>();
+
     final List<DeadLetter> deadLetters = new ArrayList<>();
     InMemoryPartitionLog log;
     FileOffsetStore offsets;
     boolean deadLetterTopicFails;
+    long firstKeptCopy;
     long memoryBytes = 1L << 30;
     long millis = 1;
     long wallMillis = 1_800_000_000_000L;
@@ -71,6 +85,7 @@ final class ClaimsNode implements AutoCloseable, GroupActions {
     private DataDirectory data;
     private ClaimKeeper keeper;
     private int boots;
+    private long copies;
 
     ClaimsNode(long seed, Durability ofOffsets, GroupOptions options) {
         random = new Random(seed);
@@ -121,10 +136,12 @@ final class ClaimsNode implements AutoCloseable, GroupActions {
         abandon();
         boots++;
         List<String> left = new ArrayList<>(keys.subList(0, kept));
+        List<Long> leftTimes = new ArrayList<>(times.subList(0, kept));
         keys.clear();
+        times.clear();
         log = new InMemoryPartitionLog(spec, () -> wallMillis * 1_000);
         if (kept > 0) {
-            produce(left.toArray(String[]::new));
+            produce(left, leftTimes);
         }
         start();
     }
@@ -164,16 +181,28 @@ final class ClaimsNode implements AutoCloseable, GroupActions {
 
     /** One message of ten bytes for each key. */
     void produce(String... newKeys) {
+        produceFor(0, newKeys);
+    }
+
+    void produceFor(long deliverAtMillis, String... newKeys) {
+        produce(Arrays.asList(newKeys), Collections.nCopies(newKeys.length, deliverAtMillis));
+    }
+
+    void produce(List<String> newKeys, List<Long> newTimes) {
         try (var batch = new BatchBuilder(POOL, 1024)) {
-            for (String key : newKeys) {
-                batch.attributes(EventAttributes.NONE.withKey(key == null ? null : key.getBytes(UTF_8)));
+            for (int i = 0; i < newKeys.size(); i++) {
+                String key = newKeys.get(i);
+                batch.attributes(EventAttributes.NONE
+                        .withKey(key == null ? null : key.getBytes(UTF_8))
+                        .withDeliverAt(newTimes.get(i)));
                 batch.begin();
                 batch.payload(new byte[10], 0, 10);
                 batch.end(0, 1, 0);
             }
             log.append(batch.build(), Deadline.inMillis(60_000));
         }
-        keys.addAll(Arrays.asList(newKeys));
+        keys.addAll(newKeys);
+        times.addAll(newTimes);
     }
 
     <R> R call(ClaimCall<R> call) {
@@ -194,11 +223,43 @@ final class ClaimsNode implements AutoCloseable, GroupActions {
 
     Settled release(Grant claim, Outcome outcome, Long... some) {
         return call(new ClaimCall.Release(
-                USER, claim.token(), outcome, some.length == 0 ? null : List.of(some), null, null));
+                USER, claim.token(), outcome, some.length == 0 ? null : List.of(some), null, null, null));
     }
 
     Progress progress() {
         return call(new ClaimCall.Inspect());
+    }
+
+    JobCounts counts() {
+        return progress().jobs();
+    }
+
+    static JobChoice all(JobState state) {
+        return new JobChoice(null, state, null, null);
+    }
+
+    static JobChoice named(long... offsets) {
+        return new JobChoice(LongStream.of(offsets).boxed().toList(), null, null, null);
+    }
+
+    List<JobPage.Listed> list(JobChoice choice) {
+        var jobs = new ArrayList<JobPage.Listed>();
+        for (Long next = 0L; next != null; ) {
+            JobPage page = call(new ClaimCall.ListJobs(choice, next, 1_000));
+            jobs.addAll(page.jobs());
+            next = page.nextOffset();
+        }
+        return jobs;
+    }
+
+    int decide(ClaimCall.Decide.Action action, JobChoice choice) {
+        int count = 0;
+        for (Long next = 0L; next != null; ) {
+            Decided decided = call(new ClaimCall.Decide(action, choice, next, false));
+            count += decided.count();
+            next = decided.nextOffset();
+        }
+        return count;
     }
 
     long storedOffset() {
@@ -206,12 +267,20 @@ final class ClaimsNode implements AutoCloseable, GroupActions {
     }
 
     @Override
-    public int copyDeadLetters(TopicEntry topic, GroupEntry group, PartitionLog source, List<DeadLetter> letters) {
+    public List<Optional<Copy>> copyDeadLetters(
+            TopicEntry topic, GroupEntry group, PartitionLog source, List<DeadLetter> letters) {
         if (deadLetterTopicFails) {
             throw new KeptlogException(ErrorCode.NO_SPACE, "the disk is full");
         }
         deadLetters.addAll(letters);
-        return letters.size();
+        return letters.stream()
+                .map(letter -> Optional.of(new Copy(COPIES, copies++)))
+                .toList();
+    }
+
+    @Override
+    public long firstKeptCopy(int streamId, Copy.Place place) {
+        return firstKeptCopy;
     }
 
     @Override

@@ -1,35 +1,44 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
+import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions;
-import io.keptlog.storage.ClaimRecord;
 import java.lang.management.ManagementFactory;
 import java.lang.ref.Reference;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 class WindowMemoryTest {
+    private static final int PARKED = 100_000;
+    private static final Now NOW = new Now(1, 1_800_000_000_000L);
+
     private static long heapBytes() {
         ManagementFactory.getMemoryMXBean().gc();
         return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
     }
 
-    /** The worst case: each message has its own key and is ready, after 1,000 leases have run out. */
+    /** The worst case: each job has its own key, and lies between two finished ones. */
     @Test
-    void aFullWindowTakesLessThanSixteenMegabytes() {
+    void aRetryingJobTakesLessThanFortyBytesAndTheEstimateKnowsIt() {
         // The median of three, because threads that other tests have left may allocate or end meanwhile.
         long bytes = LongStream.range(0, 3).map(attempt -> measure()).sorted().toArray()[1];
-        System.out.println("a full window takes " + bytes + " bytes");
-        assertThat(bytes).isBetween(8_000_000L, 16_000_000L);
+        long estimate = retrying().state().heapBytes();
+        System.out.println("a retrying job takes " + bytes / PARKED + " bytes, by estimate " + estimate / PARKED);
+        assertThat(estimate).isLessThan(40L * PARKED);
+        assertThat(bytes).isBetween(estimate * 6 / 10, estimate * 13 / 10);
     }
 
     private static long measure() {
         long without = heapBytes();
-        ClaimMachine machine = full();
+        ClaimMachine machine = retrying();
         try {
             return heapBytes() - without;
         } finally {
@@ -37,32 +46,29 @@ class WindowMemoryTest {
         }
     }
 
-    @Test
-    void theSnapshotOfAFullWindowIsSplitAndReplaysWhole() {
-        List<byte[]> parts = ChangeCodec.encode(0, full().state().snapshot(1), 10_000);
-        assertThat(parts).hasSizeGreaterThan(1);
-        ClaimState replayed = ClaimState.replay(
-                parts.stream()
-                        .map(body -> new ClaimRecord(1, 1, -1, ClaimMachine.WINDOW_MAX, body))
-                        .toList(),
-                new Now(1, 0));
-        assertThat(replayed.window
-                        .all()
-                        .filter(message -> message.deliveries == 1 && message.alone)
-                        .count())
-                .isEqualTo(ClaimMachine.WINDOW_MAX);
-    }
-
-    private static ClaimMachine full() {
-        var machine = new ClaimMachine(new ClaimState(0), GroupOptions.DEFAULT, null, new Random(1), new Now(1, 0));
-        for (int offset = 0; offset < ClaimMachine.WINDOW_MAX; offset++) {
-            machine.index(offset, offset + 1, 10, 0);
+    private static ClaimMachine retrying() {
+        var random = new Random(1);
+        var machine = new ClaimMachine(
+                new ClaimState(GroupOptions.Order.KEY, 0), GroupOptions.DEFAULT, true, null, random, NOW);
+        for (long offset = 0; offset < 2 * PARKED; ) {
+            var seen = new ArrayList<Job>();
+            for (int i = 0; i < 200; i++, offset++) {
+                long key = Indexer.hash(Long.toString(offset).getBytes(UTF_8));
+                seen.add(machine.intake.describe(offset, key, 100 + random.nextInt(900), NOW.wallMillis(), 0));
+            }
+            machine.intake.add(seen);
+            Grant claim = machine.claim(machine.pick(200, Long.MAX_VALUE).jobs(), 0, 1_000);
+            List<Long> failed = LongStream.of(claim.offsets())
+                    .filter(o -> o % 2 == 0)
+                    .boxed()
+                    .toList();
+            machine.release(new ClaimCall.Release(0, claim.token(), Outcome.RETRY, failed, null, "timed out", null));
+            machine.acknowledge(new ClaimCall.Acknowledge(0, claim.token(), null));
+            machine.changes.take();
         }
-        while (machine.mayClaim()) {
-            machine.claim(machine.pick(100, Long.MAX_VALUE).messages(), 0, 1_000);
-        }
-        machine.advance(new Now(2_000, 0), GroupOptions.DEFAULT);
-        machine.takeChanges();
+        machine.state().claims.forgetOld(Long.MAX_VALUE);
+        machine.state().window.rest();
+        assertThat(machine.state().window.count(Tally.RETRYING)).isEqualTo(PARKED);
         return machine;
     }
 }

@@ -39,6 +39,21 @@ final class ClaimsThroughTwoBrokers {
             assertThat(lag(first, second, "audit")).isEqualTo(3);
         });
 
+        for (WorkGroup through : new WorkGroup[] {one, other}) {
+            through.user()
+                    .get(through.path() + "/jobs?state=dead")
+                    .has("/jobs/0/text", "b")
+                    .has("/jobs/0/moved", true);
+            through.post("/jobs/retry", "{'state': 'dead'}").has("/count", 1);
+            through.say(through.claim("partition_id=0").has("/events/0/text", "b"), "release", "{'outcome': 'reject'}")
+                    .expect(200);
+            through.user()
+                    .send("POST", topic + "/events?partition_id=1&key=k&deliver_after=1h", "later")
+                    .expect(201);
+            through.get().has("/scheduled", 1).has("/dead", 1);
+            through.post("/jobs/skip", "{'state': 'scheduled', 'key': 'k'}").has("/count", 1);
+        }
+
         other.post("/reset", "{'to': 'first'}").expect(204);
         one.claim("partition_id=0").has("/events/0/text", "a");
         other.set("'paused': true").expect(204);

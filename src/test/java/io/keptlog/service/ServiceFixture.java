@@ -77,6 +77,7 @@ public final class ServiceFixture {
             offsetStore,
             new InMemoryReports(),
             ArchiveService.NONE,
+            partition -> Long.MAX_VALUE,
             ServiceObserver.NONE,
             clock,
             Duration.ofHours(1));

@@ -43,6 +43,7 @@ public sealed interface ClaimCall<R> {
     /**
      * @param offsets null for all messages that the claim still holds
      * @param delayMillis null for the group's back-off after a retry, and for no pause after a return
+     * @param minDelayMillis instead of that: the pause is the longer of this and the back-off
      */
     record Release(
             int userId,
@@ -50,7 +51,8 @@ public sealed interface ClaimCall<R> {
             Outcome outcome,
             @Nullable List<Long> offsets,
             @Nullable Long delayMillis,
-            @Nullable String reason)
+            @Nullable String reason,
+            @Nullable Long minDelayMillis)
             implements Settling {
         public enum Outcome {
             /** Counts as a delivery, and comes again after a pause. */
@@ -64,6 +66,37 @@ public sealed interface ClaimCall<R> {
 
     /** An operator's decision about a dead letter that is still in its partition: pass it, or deliver it again with a new count. */
     record Unblock(long offset, boolean skip) implements Settling {}
+
+    /** Changes no job. A reply may be short, or empty, before the end. */
+    record ListJobs(JobChoice choice, long fromOffset, int limit) implements ClaimCall<JobPage> {
+        @Override
+        public Class<JobPage> replyType() {
+            return JobPage.class;
+        }
+    }
+
+    /** An operator's decision about many jobs. One call takes a part of them, in the order of their offsets. Running jobs are left alone. */
+    record Decide(Action action, JobChoice choice, long fromOffset, boolean dryRun) implements ClaimCall<Decided> {
+        public enum Action {
+            /** They come now. A job that waits for its key goes on waiting. */
+            RETRY,
+            /** They are finished without being run. */
+            SKIP
+        }
+
+        @Override
+        public Class<Decided> replyType() {
+            return Decided.class;
+        }
+    }
+
+    /** Returns the oldest copy in this partition of a dead letter topic that a retried job still needs, or {@link Long#MAX_VALUE}. */
+    record OldestNeededCopy(Copy.Place place) implements ClaimCall<Long> {
+        @Override
+        public Class<Long> replyType() {
+            return Long.class;
+        }
+    }
 
     /** Returns true as soon as a claim is worth a try, and false at the deadline. */
     record AwaitWork() implements ClaimCall<Boolean> {

@@ -14,6 +14,14 @@ import java.util.List;
 public final class DeadLetterHeaders {
     private static final String TOPIC = "keptlog-origin-topic";
 
+    private static final List<String> NAMES = List.of(
+            TOPIC,
+            "keptlog-origin-group",
+            "keptlog-origin-partition",
+            "keptlog-origin-offset",
+            "keptlog-delivery-count",
+            "keptlog-reason");
+
     private DeadLetterHeaders() {}
 
     /**
@@ -23,17 +31,28 @@ public final class DeadLetterHeaders {
      */
     public static EventAttributes added(
             EventAttributes original, String topic, String group, int partitionId, DeadLetter letter) {
-        List<Header> own = List.of(
-                header(TOPIC, topic),
-                header("keptlog-origin-group", group),
-                header("keptlog-origin-partition", Integer.toString(partitionId)),
-                header("keptlog-origin-offset", Long.toString(letter.offset())),
-                header("keptlog-delivery-count", Integer.toString(letter.deliveries())),
-                header("keptlog-reason", letter.reason()));
-        var headers = new ArrayList<>(original.headers());
-        headers.removeIf(old -> own.stream().anyMatch(added -> Arrays.equals(added.name(), old.name())));
-        headers.addAll(own);
+        List<String> values = List.of(
+                topic,
+                group,
+                Integer.toString(partitionId),
+                Long.toString(letter.offset()),
+                Integer.toString(letter.deliveries()),
+                letter.reason());
+        var headers = new ArrayList<>(removed(original).headers());
+        for (int i = 0; i < NAMES.size(); i++) {
+            headers.add(header(NAMES.get(i), values.get(i)));
+        }
         return new EventAttributes(original.key(), original.contentType(), headers);
+    }
+
+    /** The attributes of a copy without these headers. */
+    public static EventAttributes removed(EventAttributes copy) {
+        return new EventAttributes(
+                copy.key(),
+                copy.contentType(),
+                copy.headers().stream()
+                        .filter(header -> !NAMES.contains(new String(header.name(), UTF_8)))
+                        .toList());
     }
 
     /** Whether these are the attributes of a dead letter from a topic of this name. */

@@ -3,6 +3,9 @@ package io.keptlog.domain.claims;
 
 import io.keptlog.domain.message.Slice.Gap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The messages that a claim got.
@@ -10,9 +13,23 @@ import java.util.List;
  * @param offsets ascending; empty if there was nothing to claim
  * @param deliveries for each offset, how often it was delivered, including this time
  * @param gaps messages that the group found missing since its last claim in this partition
+ * @param past null if there is nothing to say, and from a broker of an earlier release
  */
-public record Grant(long token, long leaseMillis, long[] offsets, int[] deliveries, List<Gap> gaps) {
-    public static final Grant NOTHING = new Grant(0, 0, new long[0], new int[0], List.of());
+public record Grant(
+        long token, long leaseMillis, long[] offsets, int[] deliveries, List<Gap> gaps, @Nullable Past past) {
+    public static final Grant NOTHING = new Grant(0, 0, new long[0], new int[0], List.of(), null);
+
+    /**
+     * @param leaseExpired whether the one message of this claim comes alone because a lease on it has run out
+     * @param copies by offset, of the messages that were moved as dead letters and then retried
+     */
+    public record Past(boolean leaseExpired, Map<Long, Copy> copies) {
+        public static final Past NONE = new Past(false, Map.of());
+    }
+
+    public Past pastOrNone() {
+        return Objects.requireNonNullElse(past, Past.NONE);
+    }
 
     public boolean isEmpty() {
         return offsets.length == 0;

@@ -8,13 +8,15 @@ import org.jspecify.annotations.Nullable;
  * Where a group stands in one partition.
  *
  * @param nextOffset the oldest message that is not acknowledged; the stored offset is one less
- * @param lag messages that can be read and are not acknowledged
+ * @param lag messages that can be read, are due and are not acknowledged
  * @param retrying messages that have failed and will come again
  * @param deadLetters since the group's offset was last set or deleted
  * @param lost messages that were deleted or damaged before the group had finished them, in the same time
  * @param blocked dead letters that are still in the partition; {@code blockedMessages} has the oldest of them
  * @param blockingKeys the messages behind which most others wait
  * @param hindrance why the group hands out no new messages here, or cannot move its dead letters; null if nothing hinders it
+ * @param jobs null from a broker of an earlier release
+ * @param oldestDue the oldest message of the lag, or an offset behind the log; null from such a broker
  */
 public record Progress(
         long nextOffset,
@@ -27,9 +29,12 @@ public record Progress(
         int blocked,
         List<DeadLetter> blockedMessages,
         List<Blocking> blockingKeys,
-        @Nullable String hindrance) {
+        @Nullable String hindrance,
+        @Nullable JobCounts jobs,
+        @Nullable Long oldestDue) {
 
-    public record DeadLetter(long offset, int deliveries, String reason) {}
+    /** @param copy null unless it was moved and retried before */
+    public record DeadLetter(long offset, int deliveries, String reason, @Nullable Copy copy) {}
 
     /** @param waiting later messages of the same key, as far as the group has looked ahead */
     public record Blocking(long offset, int waiting) {}

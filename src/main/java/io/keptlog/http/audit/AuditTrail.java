@@ -8,6 +8,7 @@ import io.keptlog.http.catalog.TopicController.CreateTopic;
 import io.keptlog.http.catalog.TopicController.UpdateTopic;
 import io.keptlog.http.edge.RequestId;
 import io.keptlog.http.groups.GroupController.CreateGroup;
+import io.keptlog.http.groups.JobController;
 import io.keptlog.http.inboxes.InboxController.CreateInbox;
 import io.keptlog.http.inboxes.ReadLinkController;
 import io.keptlog.http.read.OffsetController;
@@ -128,6 +129,8 @@ class AuditTrail extends RequestBodyAdviceAdapter implements HandlerInterceptor 
         entry.put("path", request.getRequestURI());
         if (request.getAttribute(SUBJECT) instanceof String subject) {
             entry.put("subject", subject);
+        } else if (request.getAttribute(JobController.DECISION) instanceof String decision) {
+            entry.put("subject", decision);
         }
         entry.put("request_id", RequestId.ensure(response));
         AuditLog.write(entry);

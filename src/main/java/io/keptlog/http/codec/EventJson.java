@@ -76,8 +76,12 @@ final class EventJson {
 
     /** Writes the reader's message without the closing brace, so that the caller can add members. */
     void open(int partitionId, RecordReader message) throws IOException {
-        EventAttributes attributes = message.attributes();
-        describe(partitionId, message, attributes);
+        open(partitionId, message.offset(), message, message.attributes());
+    }
+
+    /** The same under another offset and with other attributes, for a copy that stands for its original. */
+    void open(int partitionId, long offset, RecordReader message, EventAttributes attributes) throws IOException {
+        describe(partitionId, offset, message, attributes);
         payload(
                 message.records().asSlice(message.payloadPosition(), message.payloadLength()),
                 attributes.contentType());
@@ -85,19 +89,38 @@ final class EventJson {
 
     /** Like {@link #open}, without the payload. */
     void describe(int partitionId, RecordReader message, EventAttributes attributes) throws IOException {
+        describe(partitionId, message.offset(), message, attributes);
+    }
+
+    /** Begins an event. */
+    void position(int partitionId, long offset) throws IOException {
         out.put("{\"partition_id\":");
         out.number(partitionId);
         out.put(",\"offset\":");
-        out.number(message.offset());
+        out.number(offset);
+    }
+
+    /** Adds a member to an open event. */
+    void text(String name, String text) throws IOException {
+        out.put(",\"" + name + "\":");
+        value(text.getBytes(UTF_8));
+    }
+
+    /** Adds a member to an open event. */
+    void time(String name, long millis) throws IOException {
+        out.put(",\"" + name + "\":\"" + TIME.format(Instant.ofEpochMilli(millis)) + "\"");
+    }
+
+    private void describe(int partitionId, long offset, RecordReader message, EventAttributes attributes)
+            throws IOException {
+        position(partitionId, offset);
         out.put(",\"id\":\"");
         out.number(message.idHigh(), message.idLow());
         out.put("\",\"time\":\"");
         out.put(time(message.timestampMicros()));
         out.put('"');
         if (attributes.deliverAtMillis() != EventAttributes.AT_ONCE) {
-            out.put(",\"deliver_at\":\"");
-            out.put(TIME.format(Instant.ofEpochMilli(attributes.deliverAtMillis())));
-            out.put('"');
+            time("deliver_at", attributes.deliverAtMillis());
         }
         byte[] key = attributes.key();
         if (key != null) {

@@ -5,16 +5,19 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import com.google.common.collect.Iterables;
 import io.keptlog.domain.claims.Grant;
+import io.keptlog.domain.claims.JobPage.Listed;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.domain.message.Slice.RecordRun;
 import io.keptlog.service.groups.ClaimService.Claimed;
+import io.keptlog.service.groups.JobService;
 import io.keptlog.service.read.EventPage;
 import io.keptlog.service.read.EventPage.PartitionGap;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes a page of events ({@link EventJson}) as one object, as lines or as server-sent events. Thread-safe. All methods leave the page and the
@@ -49,12 +52,13 @@ public final class EventWriter {
         try (var buffer = new ReplyBuffer(pool, out)) {
             var json = new EventJson(buffer, pool, exactBytes);
             buffer.put("{\"claim_id\":\"" + claimed.claimId() + "\",\"partition_id\":" + claimed.partitionId()
-                    + ",\"lease_ms\":" + grant.leaseMillis() + ",\"events\":[");
+                    + ",\"lease_ms\":" + grant.leaseMillis()
+                    + (grant.pastOrNone().leaseExpired() ? ",\"lease_expired\":true" : "") + ",\"events\":[");
             boolean[] any = {false};
-            List<Gap> missing = claimed.messages().forEach((index, message) -> {
+            List<Gap> missing = claimed.messages().forEach((index, message, attributes) -> {
                 buffer.put(any[0] ? "," : "");
                 any[0] = true;
-                json.open(claimed.partitionId(), message);
+                json.open(claimed.partitionId(), grant.offsets()[index], message, attributes);
                 buffer.put(",\"delivery_count\":");
                 buffer.number(grant.deliveries()[index]);
                 buffer.put('}');
@@ -73,6 +77,58 @@ public final class EventWriter {
             buffer.put("]}");
             buffer.finish();
         }
+    }
+
+    /** A page of jobs. One whose message is gone has only its position and the members of a job. */
+    public void writeJobs(List<JobService.Part> parts, @Nullable String cursor, boolean exactBytes, OutputStream out)
+            throws IOException {
+        try (var buffer = new ReplyBuffer(pool, out)) {
+            var json = new EventJson(buffer, pool, exactBytes);
+            buffer.put("{\"jobs\":[");
+            for (int i = 0; i < parts.size(); i++) {
+                buffer.put(i == 0 ? "" : ",");
+                jobs(parts.get(i), json, buffer);
+            }
+            buffer.put(cursor == null ? "]}" : "],\"cursor\":\"" + cursor + "\"}");
+            buffer.finish();
+        }
+    }
+
+    private static void jobs(JobService.Part part, EventJson json, ReplyBuffer buffer) throws IOException {
+        int[] next = {0};
+        List<Gap> unused = part.messages().forEach((index, message, attributes) -> {
+            goneJobs(part, next[0], index, json, buffer);
+            json.open(part.partitionId(), part.jobs().get(index).offset(), message, attributes);
+            endJob(part, index, json, buffer);
+            next[0] = index + 1;
+        });
+        goneJobs(part, next[0], part.jobs().size(), json, buffer);
+    }
+
+    private static void goneJobs(JobService.Part part, int from, int to, EventJson json, ReplyBuffer buffer)
+            throws IOException {
+        for (int index = from; index < to; index++) {
+            json.position(part.partitionId(), part.jobs().get(index).offset());
+            endJob(part, index, json, buffer);
+        }
+    }
+
+    private static void endJob(JobService.Part part, int index, EventJson json, ReplyBuffer buffer) throws IOException {
+        Listed job = part.jobs().get(index);
+        json.text("state", job.state().wireName());
+        buffer.put(",\"delivery_count\":" + job.deliveries());
+        if (job.dueMillis() != null) {
+            json.time("due", job.dueMillis());
+        }
+        if (job.reason() != null) {
+            json.text("reason", job.reason());
+        }
+        String user = job.userId() == null ? null : part.users().get(job.userId());
+        if (user != null) {
+            json.text("user", user);
+        }
+        buffer.put(job.moved() ? ",\"moved\":true" : "");
+        buffer.put(index + 1 < part.jobs().size() ? "}," : "}");
     }
 
     /** A line for each gap, as {@code {"gap": …}}, then one for each event. */

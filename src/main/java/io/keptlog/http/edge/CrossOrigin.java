@@ -45,6 +45,7 @@ final class CrossOrigin {
             "Keptlog-Cursor",
             "Keptlog-Partitions-Count",
             "Keptlog-Delivery-Count",
+            "Keptlog-Lease-Expired",
             "Keptlog-First-Offset",
             "Keptlog-Gap",
             "Keptlog-Key",

@@ -123,6 +123,7 @@ class ClaimController {
             @Nullable String outcome,
             @Nullable List<@Nullable Long> offsets,
             @Nullable OptionText delay,
+            @Nullable OptionText minDelay,
             @Nullable String reason) {}
 
     @Operation(hidden = true)
@@ -130,19 +131,17 @@ class ClaimController {
     @PostMapping("/claims/{claim_id}/release")
     void release(HttpServletRequest request, HttpServletResponse response) throws IOException {
         GroupName group = group(request, AccessControl::pollMessages);
-        Release body = body(request, Release.class, "outcome", OFFSETS, "delay", "reason");
+        Release body = body(request, Release.class, "outcome", OFFSETS, "delay", "min_delay", "reason");
         Outcome outcome = outcome(Objects.requireNonNullElse(body.outcome(), "retry"));
         List<Long> offsets = offsets(body.offsets());
-        if (body.delay() != null && outcome == Outcome.REJECT) {
+        Long delayMillis = pauseMillis(body.delay(), "delay", outcome);
+        Long minDelayMillis = pauseMillis(body.minDelay(), "min_delay", outcome);
+        if (delayMillis != null && minDelayMillis != null) {
             throw new KeptlogException(
                     ErrorCode.BAD_REQUEST,
-                    "'delay' cannot be combined with reject, which makes a dead letter at once.",
-                    "delay");
+                    "Send 'delay', which replaces the back-off, or 'min_delay', which can only lengthen it, but not both.",
+                    "min_delay");
         }
-        Long delayMillis = body.delay() == null
-                ? null
-                : Long.valueOf(GroupOption.millis(
-                        body.delay().text(), "delay", 0, GroupOptions.PAUSE_MAX_MILLIS, ErrorCode.INVALID_FORMAT));
         String reason = reason(body.reason(), response);
         int userId = access.caller().userId();
         reply(
@@ -150,7 +149,21 @@ class ClaimController {
                 claims.settle(
                         group,
                         variable(request, "claim_id"),
-                        token -> new ClaimCall.Release(userId, token, outcome, offsets, delayMillis, reason)));
+                        token -> new ClaimCall.Release(
+                                userId, token, outcome, offsets, delayMillis, reason, minDelayMillis)));
+    }
+
+    private static @Nullable Long pauseMillis(@Nullable OptionText sent, String member, Outcome outcome) {
+        if (sent == null) {
+            return null;
+        }
+        if (outcome == Outcome.REJECT) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "'" + member + "' cannot be combined with reject, which makes a dead letter at once.",
+                    member);
+        }
+        return GroupOption.millis(sent.text(), member, 0, GroupOptions.PAUSE_MAX_MILLIS, ErrorCode.INVALID_FORMAT);
     }
 
     @Operation(hidden = true)

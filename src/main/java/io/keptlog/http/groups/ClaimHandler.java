@@ -9,6 +9,7 @@ import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Quantities;
+import io.keptlog.domain.ServiceObserver;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
 import io.keptlog.domain.claims.GroupOptions;
@@ -68,13 +69,16 @@ class ClaimHandler {
     private final ResourceAccess resources;
     private final RequestBudget budget;
     private final EventWriter writer;
+    private final ServiceObserver observer;
 
     ClaimHandler(
             ClaimService claims,
             AccessControl access,
             ResourceAccess resources,
             RequestBudget budget,
-            EventWriter writer) {
+            EventWriter writer,
+            ServiceObserver observer) {
+        this.observer = observer;
         this.claims = claims;
         this.access = access;
         this.resources = resources;
@@ -120,6 +124,7 @@ class ClaimHandler {
             // Otherwise a short reply is sent, and fails, only after this method.
             response.getOutputStream().flush();
             written = true;
+            observer.claimed(claimed.grant().offsets().length);
         } finally {
             if (!written) {
                 giveBack(wanted, claimed);
@@ -151,7 +156,7 @@ class ClaimHandler {
             claims.settle(
                     wanted.name(),
                     claimed.claimId(),
-                    token -> new ClaimCall.Release(wanted.userId(), token, Outcome.RETURN, null, null, null));
+                    token -> new ClaimCall.Release(wanted.userId(), token, Outcome.RETURN, null, null, null, null));
         } catch (KeptlogException e) {
             LOG.info(
                     "A claim that did not reach its worker waits for the end of its lease: claim_id={}: {}",
@@ -216,7 +221,8 @@ class ClaimHandler {
 
     private void replyRaw(Claimed claimed, HttpServletResponse response) throws IOException {
         claimed.grant().gaps().stream().limit(GAPS_IN_HEADERS_MAX).forEach(gap -> addGap(response, gap));
-        List<Gap> missing = claimed.messages().forEach((index, message) -> writeRaw(claimed, message, response));
+        List<Gap> missing = claimed.messages()
+                .forEach((index, message, attributes) -> writeRaw(claimed, message, attributes, response));
         if (!missing.isEmpty()) {
             // Its lease runs out, and in the end it is passed as a dead letter that is gone.
             addGap(response, missing.getFirst());
@@ -231,12 +237,16 @@ class ClaimHandler {
                         + gap.reason().wireName());
     }
 
-    private void writeRaw(Claimed claimed, RecordReader message, HttpServletResponse response) throws IOException {
-        EventAttributes attributes = message.attributes();
+    private void writeRaw(
+            Claimed claimed, RecordReader message, EventAttributes attributes, HttpServletResponse response)
+            throws IOException {
+        if (claimed.grant().pastOrNone().leaseExpired()) {
+            response.setHeader("Keptlog-Lease-Expired", "true");
+        }
         response.setHeader("Keptlog-Claim-Id", claimed.claimId());
         response.setHeader("Keptlog-Lease-Ms", Long.toString(claimed.grant().leaseMillis()));
         response.setHeader("Keptlog-Partition", Integer.toString(claimed.partitionId()));
-        response.setHeader("Keptlog-Offset", Long.toString(message.offset()));
+        response.setHeader("Keptlog-Offset", Long.toString(claimed.grant().offsets()[0]));
         response.setHeader(
                 "Keptlog-Delivery-Count", Integer.toString(claimed.grant().deliveries()[0]));
         setBytes(response, "Keptlog-Key", attributes.key());

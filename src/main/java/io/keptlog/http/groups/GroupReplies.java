@@ -32,10 +32,31 @@ final class GroupReplies {
             @Schema(description = "Since the group was last reset.") long deadLetters,
             @Schema(description = "Dead letters that are still in their partition.") long blocked,
             @Schema(description = "Messages that were deleted or damaged before the group had finished them.")
-                    long lost) {
+                    long lost,
+            @Schema(description = "Jobs that have never been due. They are not lag.") long scheduled,
+            @Schema(description = "Jobs behind an earlier one of their key that is dead or retrying.") long held,
+            @Schema(description = "Dead letters that nobody has retried or skipped, including the moved ones.")
+                    long dead,
+            @Schema(description = "Acknowledged messages since the group was last reset.") long done,
+            @Schema(
+                            description =
+                                    "Deliveries that ended in a retry, a dead letter or an expired lease, in the same time.")
+                    long failed,
+            @Schema(description = "Whether there is a hindrance in a partition.") boolean hindered) {
         static ClaimCounts of(Lag lag) {
             return new ClaimCounts(
-                    lag.openClaims(), lag.claimed(), lag.retrying(), lag.deadLetters(), lag.blocked(), lag.lost());
+                    lag.openClaims(),
+                    lag.claimed(),
+                    lag.retrying(),
+                    lag.deadLetters(),
+                    lag.blocked(),
+                    lag.lost(),
+                    lag.jobs().scheduled(),
+                    lag.jobs().held(),
+                    lag.jobs().dead(),
+                    lag.jobs().done(),
+                    lag.jobs().failed(),
+                    lag.jobs().hinderedPartitions() > 0);
         }
     }
 

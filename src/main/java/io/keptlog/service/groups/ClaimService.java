@@ -81,9 +81,9 @@ public final class ClaimService {
             @Nullable Long partitionId) {}
 
     /** A claim and the way to its messages. */
-    public record Claimed(String claimId, int partitionId, Grant grant, ChosenMessages messages) {}
+    public record Claimed(String claimId, int partitionId, Grant grant, JobMessages messages) {}
 
-    private record Group(TopicEntry topic, GroupEntry entry) {
+    record Group(TopicEntry topic, GroupEntry entry) {
         static Group find(CatalogState state, GroupName name) {
             TopicEntry topic = CatalogLookup.topic(state, name.stream, name.topic, Missing.SPECIFIC);
             return new Group(topic, CatalogLookup.group(topic, name.group, Missing.SPECIFIC));
@@ -185,7 +185,16 @@ public final class ClaimService {
                     return ClaimWaiters.Attempt.EMPTY;
                 }
                 String claimId = new ClaimId(partitionId, partition.incarnation(), grant.token()).text(groupId);
-                found = new Claimed(claimId, partitionId, grant, new ChosenMessages(log, grant.offsets()));
+                found = new Claimed(
+                        claimId,
+                        partitionId,
+                        grant,
+                        new JobMessages(
+                                catalog,
+                                openLogs,
+                                log,
+                                grant.offsets(),
+                                grant.pastOrNone().copies()));
                 return ClaimWaiters.Attempt.CLAIMED;
             } catch (KeptlogException e) {
                 if (e.code() == ErrorCode.SERVER_BUSY) {
@@ -202,7 +211,7 @@ public final class ClaimService {
     }
 
     /** The first claim of a group is noted in the catalog. */
-    private Group beginClaims(GroupName name) {
+    Group beginClaims(GroupName name) {
         Group group = Group.find(catalog.state(), name);
         if (group.entry.claimed()) {
             return group;

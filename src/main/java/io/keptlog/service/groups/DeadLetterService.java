@@ -7,9 +7,11 @@ import io.keptlog.domain.Durability;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.domain.claims.Copy;
 import io.keptlog.domain.claims.DeadLetterHeaders;
 import io.keptlog.domain.claims.Progress.DeadLetter;
 import io.keptlog.domain.message.BatchBuilder;
@@ -21,6 +23,7 @@ import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
+import io.keptlog.service.OpenLogs;
 import io.keptlog.service.send.ProduceService;
 import io.keptlog.service.send.ProduceService.Partitioning;
 import io.keptlog.service.send.ProduceService.Pending;
@@ -29,8 +32,10 @@ import io.keptlog.storage.PartitionLog;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -41,17 +46,20 @@ public final class DeadLetterService implements GroupActions {
     private static final int COPYING_MAX_MILLIS = 1_000;
 
     private final Catalog catalog;
+    private final OpenLogs openLogs;
     private final ProduceService produce;
     private final BufferPool pool;
 
-    public DeadLetterService(Catalog catalog, ProduceService produce, BufferPool pool) {
+    public DeadLetterService(Catalog catalog, OpenLogs openLogs, ProduceService produce, BufferPool pool) {
+        this.openLogs = openLogs;
         this.catalog = catalog;
         this.produce = produce;
         this.pool = pool;
     }
 
     @Override
-    public int copyDeadLetters(TopicEntry topic, GroupEntry group, PartitionLog source, List<DeadLetter> letters) {
+    public List<Optional<Copy>> copyDeadLetters(
+            TopicEntry topic, GroupEntry group, PartitionLog source, List<DeadLetter> letters) {
         TopicEntry target = DeadLetterTopics.require(catalog.state(), topic.streamId(), group);
         var move = new Move(topic, group, source, target);
         var deadline = Deadline.inMillis(COPYING_MAX_MILLIS);
@@ -68,8 +76,36 @@ public final class DeadLetterService implements GroupActions {
                 throw e;
             }
         }
-        move.appended.forEach(produce::await);
-        return copied;
+        return letters.subList(0, copied).stream()
+                .map(letter ->
+                        Optional.ofNullable(move.appended.get(letter.offset())).map(this::await))
+                .toList();
+    }
+
+    private Copy await(Pending pending) {
+        ProduceService.Receipt receipt = produce.await(pending);
+        return new Copy(
+                new Copy.Place(
+                        receipt.partition().topicId(), receipt.partition().partitionId(), receipt.incarnation()),
+                receipt.baseOffset());
+    }
+
+    @Override
+    public long firstKeptCopy(int streamId, Copy.Place place) {
+        PartitionSpec partition = JobMessages.find(catalog.state(), streamId, place);
+        if (partition == null) {
+            partition = JobMessages.find(catalog.latest(), streamId, place);
+        }
+        if (partition != null) {
+            return openLogs.require(partition, Deadline.inMillis(COPYING_MAX_MILLIS), ErrorCode.TRANSIENT_NOT_ACCEPTED)
+                    .status()
+                    .firstOffset();
+        }
+        if (catalog.damage() != null) {
+            throw new KeptlogException(
+                    ErrorCode.CATALOG_FENCED, "The catalog is damaged, so the dead letter topic may still exist.");
+        }
+        return Long.MAX_VALUE;
     }
 
     private final class Move {
@@ -78,7 +114,8 @@ public final class DeadLetterService implements GroupActions {
         private final PartitionLog source;
         private final TopicEntry target;
         private final int partitionId;
-        private final List<Pending> appended = new ArrayList<>();
+        /** By the offset of the original. */
+        private final Map<Long, Pending> appended = new HashMap<>();
 
         Move(TopicEntry topic, GroupEntry group, PartitionLog source, TopicEntry target) {
             this.topic = topic;
@@ -89,8 +126,14 @@ public final class DeadLetterService implements GroupActions {
         }
 
         void append(DeadLetter letter) {
-            List<Gap> gaps = new ChosenMessages(source, new long[] {letter.offset()})
-                    .forEach((index, message) -> append(letter, message));
+            Copy earlier = letter.copy();
+            List<Gap> gaps = new JobMessages(
+                            catalog,
+                            openLogs,
+                            source,
+                            new long[] {letter.offset()},
+                            earlier == null ? Map.of() : Map.of(letter.offset(), earlier))
+                    .forEach((index, message, original) -> append(letter, message, original));
             for (Gap gap : gaps) {
                 if (gap.reason() == Gap.Reason.RECOVERY) {
                     throw new KeptlogException(
@@ -105,8 +148,8 @@ public final class DeadLetterService implements GroupActions {
             }
         }
 
-        private void append(DeadLetter letter, RecordReader message) {
-            EventAttributes attributes = attributes(letter, message.attributes());
+        private void append(DeadLetter letter, RecordReader message, EventAttributes original) {
+            EventAttributes attributes = attributes(letter, original);
             byte[] key = attributes.key();
             Partitioning partitioning = key != null
                     ? new Partitioning.MessagesKey(key)
@@ -123,13 +166,15 @@ public final class DeadLetterService implements GroupActions {
                 copy.payload(
                         bytes(message, message.payloadPosition(), message.payloadLength()), 0, message.payloadLength());
                 copy.end(message.idHigh(), message.idLow(), message.originTimestampMicros());
-                appended.add(produce.append(
-                        produce.route(
-                                new Identifier.Numeric(target.streamId()),
-                                new Identifier.Numeric(target.id()),
-                                partitioning,
-                                Durability.PERSISTED),
-                        copy.build()));
+                appended.put(
+                        letter.offset(),
+                        produce.append(
+                                produce.route(
+                                        new Identifier.Numeric(target.streamId()),
+                                        new Identifier.Numeric(target.id()),
+                                        partitioning,
+                                        Durability.PERSISTED),
+                                copy.build()));
             }
         }
 
@@ -144,7 +189,7 @@ public final class DeadLetterService implements GroupActions {
                         group.id(),
                         letter.offset(),
                         full.reason());
-                return original;
+                return original.withDeliverAt(EventAttributes.AT_ONCE);
             }
         }
     }

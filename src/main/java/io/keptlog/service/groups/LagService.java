@@ -85,8 +85,12 @@ public final class LagService {
 
     public GroupDetails details(GroupView group) {
         var deadline = Deadline.in(timeout);
-        List<Standing> standings =
-                standings(group, views(group.topic(), deadline)).toList();
+        List<Standing> standings = standings(
+                        group,
+                        group.topic().specs().stream()
+                                .map(partition -> lags.view(partition, true, deadline))
+                                .toList())
+                .toList();
         return new GroupDetails(
                 new GroupLag(group, total(standings.stream())),
                 standings,

@@ -15,9 +15,10 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.JobCounts;
 import io.keptlog.domain.claims.Progress;
+import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice;
-import io.keptlog.service.Micros;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.retention.RetentionService;
 import io.keptlog.storage.OffsetStore;
@@ -26,6 +27,7 @@ import io.keptlog.storage.PartitionLog.LogStatus;
 import java.time.InstantSource;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -40,12 +42,14 @@ public final class PartitionLags {
     private final RetentionService retention;
     private final InstantSource clock;
     /** So that a consumer that stands still costs no read of an old segment. */
-    private final Cache<Message, Long> appendMicros = Caffeine.newBuilder()
+    private final Cache<Message, Times> times = Caffeine.newBuilder()
             .maximumSize(TIMES_REMEMBERED_MAX)
             .executor(Runnable::run)
             .build();
 
     private record Message(long incarnation, long epoch, long offset) {}
+
+    private record Times(long appendMillis, long deliverAtMillis) {}
 
     public PartitionLags(
             OpenLogs openLogs,
@@ -86,12 +90,17 @@ public final class PartitionLags {
     }
 
     public View view(PartitionSpec partition, Deadline deadline) {
+        return view(partition, false, deadline);
+    }
+
+    /** @param thorough whether to read the log for the scheduled jobs of a group that has neither claimed nor stored an offset yet */
+    View view(PartitionSpec partition, boolean thorough, Deadline deadline) {
         try {
             requireTime(deadline);
             PartitionLog log = openLogs.require(partition, deadline, ErrorCode.PARTITION_READ_TIMEOUT);
             Map<ConsumerKey, Long> stored = new HashMap<>();
             offsets.list(partition).forEach(one -> stored.put(one.consumer(), one.offset()));
-            return new Seen(log, log.status(), stored, deadline);
+            return new Seen(log, log.status(), stored, thorough, deadline);
         } catch (KeptlogException e) {
             return new Unknown(partition.ref().partitionId(), e.reason());
         }
@@ -125,9 +134,11 @@ public final class PartitionLags {
         private final PartitionLog log;
         private final LogStatus status;
         private final Map<ConsumerKey, Long> stored;
+        private final boolean thorough;
         private final Deadline deadline;
 
-        Seen(PartitionLog log, LogStatus status, Map<ConsumerKey, Long> stored, Deadline deadline) {
+        Seen(PartitionLog log, LogStatus status, Map<ConsumerKey, Long> stored, boolean thorough, Deadline deadline) {
+            this.thorough = thorough;
             this.log = log;
             this.status = status;
             this.stored = stored;
@@ -159,6 +170,10 @@ public final class PartitionLags {
                 if (group != null && group.claimed()) {
                     requireTime(deadline);
                     claims = router.call(log.spec(), group.id(), new ClaimCall.Inspect(), deadline);
+                } else if (group != null && thorough && storedOffset == null && next < status.visibleEnd()) {
+                    claims = beforeFirstClaim(group);
+                }
+                if (claims != null) {
                     next = Math.max(status.firstOffset(), claims.nextOffset());
                 } else if (group != null
                         && storedOffset == null
@@ -166,7 +181,9 @@ public final class PartitionLags {
                     requireTime(deadline);
                     next = GroupStart.offset(group.options().startMicros(), log);
                 }
-                ageMillis = ageMillis(next);
+                ageMillis = claims == null || group == null
+                        ? ageMillis(next, null)
+                        : ageMillis(Objects.requireNonNullElse(claims.oldestDue(), next), group.options());
             } catch (KeptlogException e) {
                 failure = e.reason();
             }
@@ -182,6 +199,7 @@ public final class PartitionLags {
                     claims == null ? 0 : claims.deadLetters(),
                     claims == null ? 0 : claims.lost(),
                     claims == null ? 0 : claims.blocked(),
+                    claims == null ? JobCounts.NONE : Objects.requireNonNullElse(claims.jobs(), JobCounts.NONE),
                     holds,
                     failure == null);
             return new Standing(
@@ -192,23 +210,43 @@ public final class PartitionLags {
                     failure != null || claims == null ? failure : claims.hindrance());
         }
 
-        private long ageMillis(long offset) {
+        /** Null if the server has no memory to spare for it. */
+        private @Nullable Progress beforeFirstClaim(GroupEntry group) {
+            requireTime(deadline);
+            try {
+                return router.call(log.spec(), group.id(), new ClaimCall.Inspect(), deadline);
+            } catch (KeptlogException e) {
+                if (e.code() != ErrorCode.SERVER_BUSY) {
+                    throw e;
+                }
+                return null;
+            }
+        }
+
+        /** @param claiming the options of a group that claims, for which a message ages from the time when it is due */
+        private long ageMillis(long offset, @Nullable GroupOptions claiming) {
             if (offset >= status.visibleEnd()) {
                 return 0;
             }
             var message = new Message(log.spec().incarnation(), status.epoch(), offset);
-            Long micros = appendMicros.getIfPresent(message);
-            if (micros == null) {
+            Times known = times.getIfPresent(message);
+            if (known == null) {
                 requireTime(deadline);
                 try (Slice slice = log.read(offset, 1, 1, Visibility.TOPIC)) {
-                    if (slice.count() == 0) {
+                    var first = slice.count() == 0
+                            ? null
+                            : new RecordReader(slice.runs().getFirst());
+                    if (first == null || !first.next()) {
                         return 0;
                     }
-                    micros = slice.runs().getFirst().appendTimeMicros();
+                    known = new Times(TimeUnit.MICROSECONDS.toMillis(first.timestampMicros()), first.deliverAtMillis());
                 }
-                appendMicros.put(message, micros);
+                times.put(message, known);
             }
-            return TimeUnit.MICROSECONDS.toMillis(Math.max(0, Micros.now(clock) - micros));
+            long sinceMillis = claiming == null
+                    ? known.appendMillis
+                    : Math.max(known.appendMillis + claiming.delayMillis(), known.deliverAtMillis);
+            return Math.max(0, clock.millis() - sinceMillis);
         }
     }
 }

@@ -43,6 +43,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -71,6 +72,7 @@ public final class RetentionService implements AutoCloseable {
     private final OffsetStore offsets;
     private final RecoveryReports reports;
     private final ArchiveService archive;
+    private final ToLongFunction<PartitionSpec> oldestNeededCopy;
     private final ServiceObserver observer;
     private final InstantSource clock;
     private final Duration interval;
@@ -85,12 +87,14 @@ public final class RetentionService implements AutoCloseable {
     /** About the dates of a partition, or else about what holds back retention in a topic, which partition 0 stands for. */
     private record Warning(PartitionRef partition, boolean aboutDates) {}
 
+    /** @param oldestNeededCopy as {@link RetriedCopies#oldestNeeded} */
     public RetentionService(
             Catalog catalog,
             OpenLogs openLogs,
             OffsetStore offsets,
             RecoveryReports reports,
             ArchiveService archive,
+            ToLongFunction<PartitionSpec> oldestNeededCopy,
             ServiceObserver observer,
             InstantSource clock,
             Duration interval) {
@@ -99,6 +103,7 @@ public final class RetentionService implements AutoCloseable {
         this.offsets = offsets;
         this.reports = reports;
         this.archive = archive;
+        this.oldestNeededCopy = oldestNeededCopy;
         this.observer = observer;
         this.clock = clock;
         this.interval = interval;
@@ -241,6 +246,9 @@ public final class RetentionService implements AutoCloseable {
         if (reason == Gap.Reason.RETENTION) {
             requireRestoreSeen(log.spec());
             end = Math.min(end, archive.deletableEnd(log.spec()));
+        }
+        if (end > log.status().firstOffset()) {
+            end = Math.min(end, oldestNeededCopy.applyAsLong(log.spec()));
         }
         List<SealedSegment> deleted = log.deleteSegments(end, reason);
         if (deleted.isEmpty()) {

@@ -85,9 +85,9 @@ class CompilerCrashTest {
             }
             int[] deliveries = new int[offsets.length];
             Arrays.fill(deliveries, 1);
-            var grant = new Grant(1, 1, offsets, deliveries, List.of());
+            var grant = new Grant(1, 1, offsets, deliveries, List.of(), null);
             writer.writeClaim(
-                    new ClaimService.Claimed("c", 0, grant, new ChosenMessages(log, offsets)),
+                    new ClaimService.Claimed("c", 0, grant, new JobMessages(null, null, log, offsets, Map.of())),
                     false,
                     OutputStream.nullOutputStream());
         }

@@ -43,11 +43,11 @@ class DeadLetterServiceTest {
     /** @return the attributes of the copies */
     private List<EventAttributes> move(long... offsets) {
         GroupView group = fixture.groups.create(id(0), id(0), "billing", Map.of("dead_letter_topic", "dead"), 0);
-        var service = new DeadLetterService(fixture.catalogStore, fixture.produce, pool);
+        var service = new DeadLetterService(fixture.catalogStore, fixture.openLogs, fixture.produce, pool);
         for (long offset : offsets) {
-            List<DeadLetter> letter = List.of(new DeadLetter(offset, 1, "rejected"));
+            List<DeadLetter> letter = List.of(new DeadLetter(offset, 1, "rejected", null));
             assertThat(service.copyDeadLetters(group.topic(), group.entry(), fixture.log(0), letter))
-                    .isOne();
+                    .hasSize(1);
         }
         PartitionLog dead = fixture.logs.find(new PartitionRef(0, 1, 0));
         var copies = new ArrayList<EventAttributes>();

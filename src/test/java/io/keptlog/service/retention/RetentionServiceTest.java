@@ -73,6 +73,7 @@ class RetentionServiceTest {
                 server.offsetStore,
                 new InMemoryReports(),
                 new ArchiveService(behind, Duration.ZERO),
+                partition -> Long.MAX_VALUE,
                 ServiceObserver.NONE,
                 server.clock,
                 Duration.ofHours(1));
@@ -97,6 +98,7 @@ class RetentionServiceTest {
                 server.offsetStore,
                 reports,
                 archive,
+                partition -> Long.MAX_VALUE,
                 ServiceObserver.NONE,
                 server.clock,
                 Duration.ofHours(1));

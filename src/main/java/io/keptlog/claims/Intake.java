@@ -1,0 +1,279 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import io.keptlog.claims.Change.Counts;
+import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.message.Slice.Gap;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** How messages of the log become jobs of a {@link ClaimMachine}, how many may, and what happens to those that the log has lost. Not thread-safe. */
+final class Intake {
+    /** Unfinished jobs that a group keeps in one partition. At this limit, new messages wait and the others go on. */
+    static final int JOBS_MAX = 20_000_000;
+    /** A group can always have this many, however short the memory is. */
+    static final int JOBS_MIN = 128;
+    /** For brokers of an earlier release, which keep an object for each; and where no later job can overtake. */
+    static final int SHORT_WINDOW = 100_000;
+
+    private static final int GAPS_MAX = 100;
+    private static final int AT_ONCE_MAX = 10_000;
+    /** An append time that lies further ahead comes from a wrong clock, and does not delay its message. */
+    private static final long AHEAD_MAX_MILLIS = 5 * 60_000;
+
+    private final ClaimState state;
+    private final Window window;
+    private final Changes changes;
+    private final List<Gap> gaps = new ArrayList<>();
+    private GroupOptions options;
+    private Now now;
+    private boolean memoryShort;
+    /** The Unix time at which the group's delay ends for the newest message that was read. Later messages are not due before it. */
+    private long delayedUntilMillis;
+
+    Intake(ClaimState state, Changes changes, GroupOptions options, Now now) {
+        this.state = state;
+        this.window = state.window;
+        this.changes = changes;
+        this.options = options;
+        this.now = now;
+    }
+
+    void advance(Now time, GroupOptions current, boolean shortOfMemory) {
+        now = time;
+        options = current;
+        memoryShort = shortOfMemory;
+        if (options.delayMillis() != state.delayMillis()) {
+            changes.make(new Change.Unread(0, options.delayMillis()), now);
+            delayedUntilMillis = 0;
+        }
+    }
+
+    // --- reading ---
+
+    /** The offset at which the log must be read next. */
+    long nextOffset() {
+        Job unread = window.count(Tally.UNREAD) == 0 ? null : window.next(Tally.UNREAD, 0);
+        return unread == null ? window.end() : unread.offset;
+    }
+
+    /** Whether the group's delay has not passed for any message that is not read yet. */
+    boolean restIsDelayed() {
+        return delayedUntilMillis > now.wallMillis();
+    }
+
+    /** Unix time, or 0. */
+    long delayedUntilMillis() {
+        return restIsDelayed() ? delayedUntilMillis : 0;
+    }
+
+    enum Limit {
+        MEMORY,
+        JOBS,
+        UPGRADE
+    }
+
+    /** What keeps further messages out, if anything. */
+    @Nullable
+    Limit limit() {
+        int read = readJobs();
+        if (read >= JOBS_MAX || window.end() - window.floor() >= KeyIndex.SPAN_MAX / 2) {
+            return Limit.JOBS;
+        }
+        if (!changes.storesJobs() && read >= SHORT_WINDOW) {
+            return Limit.UPGRADE;
+        }
+        return memoryShort && read >= JOBS_MIN ? Limit.MEMORY : null;
+    }
+
+    private int readJobs() {
+        return window.count(Tally.ALL) - window.count(Tally.UNREAD);
+    }
+
+    /** How many more messages may be read at once. */
+    int room() {
+        if (limit() != null) {
+            return 0;
+        }
+        return (memoryShort ? JOBS_MIN : changes.storesJobs() ? JOBS_MAX : SHORT_WINDOW) - readJobs();
+    }
+
+    /** Whether reading on can find something to claim. */
+    boolean laterJobsCanCome() {
+        return !restIsDelayed()
+                && (options.order() != GroupOptions.Order.PARTITION
+                        || window.count(Tally.DUE) - window.count(Tally.UNREAD) < SHORT_WINDOW);
+    }
+
+    /** The jobs that were read and only wait for workers. */
+    long backlog() {
+        return (long) window.count(Tally.READY) + window.count(Tally.BEHIND) - window.held();
+    }
+
+    /**
+     * What {@link #add} needs to know of a message; null if it needs nothing.
+     *
+     * @param keyHash {@link Job#NO_KEY} if the message has no key
+     * @param deliverAtMillis 0 if it has no such time
+     */
+    @Nullable
+    Job describe(long offset, long keyHash, int payloadBytes, long appendMillis, long deliverAtMillis) {
+        if (offset < window.end()) {
+            Job known = window.get(offset);
+            if (known == null || known.read) {
+                return null;
+            }
+        }
+        long dueMillis = deliverAtMillis;
+        long ageMillis = now.wallMillis() - appendMillis;
+        if (options.delayMillis() > Math.max(0, ageMillis) && ageMillis > -AHEAD_MAX_MILLIS) {
+            // One more, because the clock is rounded down.
+            delayedUntilMillis = appendMillis + options.delayMillis() + 1;
+            dueMillis = Math.max(dueMillis, delayedUntilMillis);
+        }
+        var job = new Job(offset);
+        job.read = true;
+        job.key = keyHash;
+        job.payloadBytes = payloadBytes;
+        if (dueMillis > now.wallMillis()) {
+            job.phase = Phase.SCHEDULED;
+            job.dueMillis = dueMillis;
+        }
+        return job;
+    }
+
+    /** @param described ascending */
+    void add(List<Job> described) {
+        if (!described.isEmpty()) {
+            changes.make(new Change.Read(JobCodec.pack(described)), now);
+        }
+    }
+
+    // --- losses ---
+
+    /**
+     * The log no longer has these messages. The next claim tells its worker.
+     *
+     * @return how many of them the group had not finished
+     */
+    long missing(Gap gap) {
+        long lost = Math.max(0, gap.toOffset() - Math.max(gap.fromOffset(), window.end()));
+        // A dead letter that was moved does not need its original.
+        var bounds = LongStream.builder();
+        long from = gap.fromOffset();
+        for (Job job = window.next(Tally.ALL, from);
+                job != null && job.offset < gap.toOffset();
+                job = window.next(Tally.ALL, job.offset + 1)) {
+            if (job.copy == null) {
+                lost++;
+            } else {
+                if (from < job.offset) {
+                    bounds.add(from).add(job.offset);
+                }
+                from = job.offset + 1;
+            }
+        }
+        if (from < gap.toOffset()) {
+            bounds.add(from).add(gap.toOffset());
+        }
+        if (lost > 0) {
+            lose(new OffsetRuns(bounds.build().toArray()), lost);
+            report(gap);
+        }
+        return lost;
+    }
+
+    private void lose(OffsetRuns offsets, long count) {
+        changes.make(new Change.Finished(offsets), now);
+        Counts counts = state.counts();
+        changes.make(new Counts(counts.deadLetters(), counts.deadInARow(), counts.lost() + count), now);
+    }
+
+    /** Some of the jobs before the end of the gap that wait for a claim, as gaps of their own. Those that a worker has are left to it. */
+    List<Gap> waitingBefore(Gap gap) {
+        OffsetRuns gone = OffsetRuns.of(window.all(Tally.IN_PLACE, 0)
+                .takeWhile(job -> job.offset < gap.toOffset())
+                .filter(job -> job.phase != Phase.RUNNING && job.phase != Phase.DEAD)
+                .limit(AT_ONCE_MAX));
+        return IntStream.range(0, gone.runs())
+                .mapToObj(run -> new Gap(gone.from(run), gone.to(run), gap.reason()))
+                .toList();
+    }
+
+    /**
+     * A dead letter topic no longer has the copies before an offset. A retried job can do without while its original is there.
+     *
+     * @param firstOriginal the first offset of the group's own partition
+     * @return how many jobs were lost; more may follow unless it is 0
+     */
+    int copiesMissing(Copy.Place place, long firstKept, long firstOriginal) {
+        List<Job> gone = Stream.concat(
+                        window.all(Tally.MOVED, 0),
+                        window.all(Tally.REVIVED, 0)
+                                .takeWhile(job -> job.offset < firstOriginal)
+                                .filter(job -> job.phase != Phase.RUNNING))
+                .filter(job -> job.copy != null && job.copy.place().equals(place) && job.copy.offset() < firstKept)
+                .limit(AT_ONCE_MAX)
+                .toList();
+        if (!gone.isEmpty()) {
+            lose(OffsetRuns.of(gone.stream()), gone.size());
+        }
+        return gone.size();
+    }
+
+    void report(Gap gap) {
+        if (gaps.size() < GAPS_MAX) {
+            gaps.add(gap);
+        }
+    }
+
+    /** The gaps since the last call. */
+    List<Gap> takeGaps() {
+        List<Gap> taken = List.copyOf(gaps);
+        gaps.clear();
+        return taken;
+    }
+
+    // --- making room ---
+
+    /** The jobs that could be read again: about those that nobody has touched. */
+    int rereadable() {
+        return readJobs()
+                - Stream.of(Tally.RUNNING, Tally.RETRYING, Tally.BLOCKED, Tally.MOVED, Tally.REVIVED)
+                        .mapToInt(window::count)
+                        .sum();
+    }
+
+    /** Forgets what the log has said of the newest quarter of the untouched jobs, if there are any. They are read again when there is room. */
+    boolean giveUpNewest() {
+        Job first = window.all(Tally.ALL, 0)
+                .filter(job -> job.read && job.claim == 0)
+                .skip(Math.max(JOBS_MIN, rereadable() / 4 * 3))
+                .findFirst()
+                .orElse(null);
+        if (first != null) {
+            changes.make(new Change.Unread(first.offset, state.delayMillis()), now);
+            delayedUntilMillis = 0;
+        }
+        return first != null;
+    }
+
+    /** Whether moved dead letters, which nobody is obliged to retry or skip, are what keeps new messages out. */
+    boolean isFullOfMoved() {
+        return window.count(Tally.MOVED) > readJobs() / 2 && limit() != null;
+    }
+
+    /** @return how many of the oldest were forgotten; their copies stay */
+    int forgetOldestMoved() {
+        List<Job> oldest = window.all(Tally.MOVED, 0)
+                .limit(Math.clamp(window.count(Tally.MOVED) / 4, 1, 10 * AT_ONCE_MAX))
+                .toList();
+        changes.make(new Change.Finished(OffsetRuns.of(oldest.stream())), now);
+        return oldest.size();
+    }
+}

@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import com.google.common.base.Strings;
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.CodedOutputStream;
+import io.keptlog.domain.claims.Copy;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Packs jobs into bytes, about 15 each. The same array is a page in memory and the body of a record of a snapshot, so the heap has it once. It begins with
+ * the bytes 0 and 8, which no other body does. Numbers are varints; differences are zigzag-coded, and count from the last job that had the field.
+ *
+ * <pre>
+ * flags      phase in the lowest three bits, then a bit for each line below that is present, then "alone" and "unread"
+ * offset     distance from the previous one
+ * key        7 bytes; absent if it is that of the previous job
+ * due        difference
+ * chain      before, after: difference from the job's offset, 0 for none; the first of a chain adds last, followers, untried followers
+ * size       of the payload; absent if it is that of the previous job
+ * delivered  deliveries, claim (4 bytes)
+ * reason     its number on this page; a new one adds how many characters it shares with the one before, and the rest
+ * copy       number of its place on this page; a new one adds topic, partition and incarnation; then the offset as a difference
+ * </pre>
+ */
+final class JobCodec {
+    private static final byte PAGE = 8;
+    private static final int PHASE_MASK = 7;
+    private static final int KEY = 1 << 3;
+    private static final int DUE = 1 << 4;
+    private static final int CHAIN = 1 << 5;
+    private static final int SIZE = 1 << 6;
+    private static final int DELIVERED = 1 << 7;
+    private static final int REASON = 1 << 8;
+    private static final int COPY = 1 << 9;
+    private static final int ALONE = 1 << 10;
+    private static final int UNREAD = 1 << 11;
+    private static final int BUFFER_BYTES = 1 << 10;
+    private static final int USUAL_JOB_BYTES = 24;
+
+    private final Map<String, Integer> reasonNumbers = new HashMap<>();
+    private final List<String> reasons = new ArrayList<>();
+    private final List<Copy.Place> places = new ArrayList<>();
+    private Job previous = new Job(0);
+    private long dueMillis;
+    private long copyOffset;
+
+    private JobCodec() {}
+
+    static boolean isPage(byte[] body) {
+        return body.length >= 2 && body[0] == 0 && body[1] == PAGE;
+    }
+
+    /** @param jobs ascending */
+    static byte[] pack(List<Job> jobs) {
+        var bytes = new ByteArrayOutputStream(2 + USUAL_JOB_BYTES * jobs.size());
+        var out = CodedOutputStream.newInstance(bytes, Math.min(BUFFER_BYTES, USUAL_JOB_BYTES * jobs.size()));
+        var codec = new JobCodec();
+        try {
+            out.writeRawByte(0);
+            out.writeRawByte(PAGE);
+            for (Job job : jobs) {
+                codec.write(out, job);
+            }
+            out.flush();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return bytes.toByteArray();
+    }
+
+    /** @throws IllegalArgumentException these bytes are not jobs */
+    static List<Job> unpack(byte[] page) {
+        var in = CodedInputStream.newInstance(page, 2, page.length - 2);
+        var codec = new JobCodec();
+        var jobs = new ArrayList<Job>();
+        try {
+            while (!in.isAtEnd()) {
+                jobs.add(codec.read(in));
+            }
+        } catch (IOException e) {
+            throw new IllegalArgumentException("a page of jobs cannot be read: " + e.getMessage(), e);
+        }
+        return jobs;
+    }
+
+    private int flags(Job job) {
+        return job.phase.stored()
+                | (job.key != previous.key ? KEY : 0)
+                | (job.dueMillis != 0 ? DUE : 0)
+                | (job.before != Job.NONE || job.after != Job.NONE ? CHAIN : 0)
+                | (job.payloadBytes != previous.payloadBytes ? SIZE : 0)
+                | (job.claim != 0 ? DELIVERED : 0)
+                | (job.reason.isEmpty() ? 0 : REASON)
+                | (job.copy != null ? COPY : 0)
+                | (job.alone ? ALONE : 0)
+                | (job.read ? 0 : UNREAD);
+    }
+
+    private void write(CodedOutputStream out, Job job) throws IOException {
+        int flags = flags(job);
+        out.writeUInt32NoTag(flags);
+        out.writeUInt64NoTag(job.offset - previous.offset);
+        if ((flags & KEY) != 0) {
+            for (int i = 0; i < Job.KEY_BYTES; i++) {
+                out.writeRawByte((byte) (job.key >>> (Byte.SIZE * i)));
+            }
+        }
+        if ((flags & DUE) != 0) {
+            out.writeSInt64NoTag(job.dueMillis - dueMillis);
+            dueMillis = job.dueMillis;
+        }
+        if ((flags & CHAIN) != 0) {
+            writeLink(out, job, job.before);
+            writeLink(out, job, job.after);
+            if (job.before == Job.NONE) {
+                writeLink(out, job, job.last);
+                out.writeUInt32NoTag(job.followers);
+                out.writeUInt32NoTag(job.untriedFollowers);
+            }
+        }
+        if ((flags & SIZE) != 0) {
+            out.writeUInt32NoTag(job.payloadBytes);
+        }
+        if ((flags & DELIVERED) != 0) {
+            out.writeUInt32NoTag(job.deliveries);
+            out.writeFixed32NoTag(job.claim);
+        }
+        if ((flags & REASON) != 0) {
+            writeReason(out, job.reason);
+        }
+        if (job.copy != null) {
+            writeCopy(out, job.copy);
+        }
+        previous = job;
+    }
+
+    private Job read(CodedInputStream in) throws IOException {
+        int flags = in.readUInt32();
+        var job = new Job(previous.offset + in.readUInt64());
+        job.phase = Phase.of(flags & PHASE_MASK);
+        job.alone = (flags & ALONE) != 0;
+        job.read = (flags & UNREAD) == 0;
+        if ((flags & KEY) == 0) {
+            job.key = previous.key;
+        } else {
+            for (int i = 0; i < Job.KEY_BYTES; i++) {
+                job.key |= Byte.toUnsignedLong(in.readRawByte()) << (Byte.SIZE * i);
+            }
+        }
+        if ((flags & DUE) != 0) {
+            dueMillis += in.readSInt64();
+            job.dueMillis = dueMillis;
+        }
+        if ((flags & CHAIN) != 0) {
+            job.before = readLink(in, job);
+            job.after = readLink(in, job);
+            if (job.before == Job.NONE) {
+                job.last = readLink(in, job);
+                job.followers = in.readUInt32();
+                job.untriedFollowers = in.readUInt32();
+            }
+        }
+        job.payloadBytes = (flags & SIZE) != 0 ? in.readUInt32() : previous.payloadBytes;
+        if ((flags & DELIVERED) != 0) {
+            job.deliveries = in.readUInt32();
+            job.claim = in.readFixed32();
+        }
+        if ((flags & REASON) != 0) {
+            job.reason = readReason(in);
+        }
+        if ((flags & COPY) != 0) {
+            job.copy = readCopy(in);
+        }
+        previous = job;
+        return job;
+    }
+
+    private static void writeLink(CodedOutputStream out, Job job, long other) throws IOException {
+        out.writeSInt64NoTag(other == Job.NONE ? 0 : other - job.offset);
+    }
+
+    private static long readLink(CodedInputStream in, Job job) throws IOException {
+        long distance = in.readSInt64();
+        return distance == 0 ? Job.NONE : job.offset + distance;
+    }
+
+    private void writeReason(CodedOutputStream out, String reason) throws IOException {
+        int number = reasonNumbers.computeIfAbsent(reason, unknown -> reasons.size());
+        out.writeUInt32NoTag(number);
+        if (number == reasons.size()) {
+            int shared = reasons.isEmpty()
+                    ? 0
+                    : Strings.commonPrefix(reasons.getLast(), reason).length();
+            out.writeUInt32NoTag(shared);
+            out.writeStringNoTag(reason.substring(shared));
+            reasons.add(reason);
+        }
+    }
+
+    private String readReason(CodedInputStream in) throws IOException {
+        int number = in.readUInt32();
+        if (number == reasons.size()) {
+            int shared = in.readUInt32();
+            reasons.add((shared == 0 ? "" : reasons.getLast().substring(0, shared)) + in.readString());
+        }
+        return reasons.get(number);
+    }
+
+    private void writeCopy(CodedOutputStream out, Copy copy) throws IOException {
+        int number = places.indexOf(copy.place());
+        out.writeUInt32NoTag(number < 0 ? places.size() : number);
+        if (number < 0) {
+            places.add(copy.place());
+            ChangeCodec.write(out, copy.place());
+        }
+        out.writeSInt64NoTag(copy.offset() - copyOffset);
+        copyOffset = copy.offset();
+    }
+
+    private Copy readCopy(CodedInputStream in) throws IOException {
+        int number = in.readUInt32();
+        if (number == places.size()) {
+            places.add(ChangeCodec.place(in));
+        }
+        copyOffset += in.readSInt64();
+        return new Copy(places.get(number), copyOffset);
+    }
+}

@@ -1,0 +1,317 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import io.keptlog.claims.Page.Summary;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The jobs of a group in one partition, by offset. Only the pages that were used last are objects; all others are packed, whatever their jobs wait for. So
+ * a parked job takes a few bytes, and no time. Not thread-safe.
+ *
+ * <p>A job may be changed after {@link #edit}, until the next call of a method other than {@link #get}, {@link #edit} and {@link #append}.
+ */
+final class JobPages {
+    private static final int OPEN_MAX = 32;
+    private static final int PAGE_BYTES = 400;
+    private static final int OPEN_JOB_BYTES = 100;
+
+    private final TreeMap<Long, Page> pages = new TreeMap<>();
+    /** For each tally, the pages that have such jobs. */
+    private final List<TreeMap<Long, Page>> having =
+            Tally.VALUES.stream().map(tally -> new TreeMap<Long, Page>()).toList();
+
+    private final TreeSet<Page> byDue = new TreeSet<>(
+            Comparator.<Page>comparingLong(p -> p.summary.nextDueMillis()).thenComparingLong(p -> p.from));
+    /** The one that was used last comes last. */
+    private final LinkedHashSet<Page> open = new LinkedHashSet<>();
+    /** Open pages whose summary is out of date. */
+    private final LinkedHashSet<Page> changed = new LinkedHashSet<>();
+
+    private final int[] totals = new int[Tally.VALUES.size()];
+    private long held;
+    private long packedBytes;
+    private long packings;
+
+    // --- single jobs ---
+
+    @Nullable
+    Job get(long offset) {
+        Page page = pageOf(offset);
+        return page == null ? null : find(page, offset);
+    }
+
+    /** The job must exist. */
+    Job edit(long offset) {
+        Page page = Objects.requireNonNull(pageOf(offset));
+        Job job = Objects.requireNonNull(find(page, offset));
+        change(page);
+        return job;
+    }
+
+    /** @param offset higher than any other */
+    Job append(long offset) {
+        Page page = pages.isEmpty() ? null : pages.lastEntry().getValue();
+        if (page == null || open(page).size() >= Page.JOBS_MAX) {
+            page = new Page(offset);
+            pages.put(offset, page);
+        }
+        var job = new Job(offset);
+        open(page).add(job);
+        change(page);
+        return job;
+    }
+
+    /** The job must exist. */
+    void remove(long offset) {
+        Page page = Objects.requireNonNull(pageOf(offset));
+        List<Job> jobs = open(page);
+        jobs.remove(Page.indexOf(jobs, offset));
+        change(page);
+        if (jobs.isEmpty()) {
+            drop(page);
+        }
+    }
+
+    private @Nullable Page pageOf(long offset) {
+        Map.Entry<Long, Page> entry = pages.floorEntry(offset);
+        return entry == null ? null : entry.getValue();
+    }
+
+    private @Nullable Job find(Page page, long offset) {
+        List<Job> jobs = open(page);
+        int index = Page.indexOf(jobs, offset);
+        return index < jobs.size() && jobs.get(index).offset == offset ? jobs.get(index) : null;
+    }
+
+    // --- searching ---
+
+    /** The first job at or after this offset. */
+    @Nullable
+    Job next(long offset) {
+        trim();
+        for (Map.Entry<Long, Page> entry = startAt(pages, offset);
+                entry != null;
+                entry = pages.higherEntry(entry.getKey())) {
+            List<Job> jobs = open(entry.getValue());
+            int index = Page.indexOf(jobs, offset);
+            if (index < jobs.size()) {
+                return jobs.get(index);
+            }
+        }
+        return null;
+    }
+
+    /** The first job of this kind at or after this offset. */
+    @Nullable
+    Job next(Tally tally, long offset) {
+        trim();
+        refresh();
+        TreeMap<Long, Page> candidates = having.get(tally.index());
+        for (Map.Entry<Long, Page> entry = startAt(candidates, offset);
+                entry != null;
+                entry = candidates.higherEntry(entry.getKey())) {
+            List<Job> jobs = open(entry.getValue());
+            for (int index = Page.indexOf(jobs, offset); index < jobs.size(); index++) {
+                if ((Tally.of(jobs.get(index)) & tally.bit()) != 0) {
+                    return jobs.get(index);
+                }
+            }
+        }
+        return null;
+    }
+
+    private Map.@Nullable Entry<Long, Page> startAt(TreeMap<Long, Page> candidates, long offset) {
+        Long from = pages.floorKey(offset);
+        return candidates.ceilingEntry(from == null ? offset : from);
+    }
+
+    /** The offsets of the jobs that pass the test, on the page that has this offset. */
+    long[] offsetsOnPage(long offset, Predicate<Job> test) {
+        trim();
+        Page page = pageOf(offset);
+        return page == null
+                ? new long[0]
+                : open(page).stream().filter(test).mapToLong(job -> job.offset).toArray();
+    }
+
+    /** Where the pages begin on which a job's time has come, ascending. */
+    long[] pagesDueBy(long wallMillis) {
+        refresh();
+        return byDue.stream()
+                .takeWhile(page -> page.summary.nextDueMillis() <= wallMillis)
+                .mapToLong(page -> page.from)
+                .sorted()
+                .toArray();
+    }
+
+    /** {@link Long#MAX_VALUE} if no job waits for its time. */
+    long nextDueMillis() {
+        refresh();
+        return byDue.isEmpty() ? Long.MAX_VALUE : byDue.first().summary.nextDueMillis();
+    }
+
+    /** A view, for their summaries. */
+    Collection<Page> having(Tally tally) {
+        refresh();
+        return having.get(tally.index()).values();
+    }
+
+    int count(Tally tally) {
+        refresh();
+        return totals[tally.index()];
+    }
+
+    long held() {
+        refresh();
+        return held;
+    }
+
+    // --- packing ---
+
+    private List<Job> open(Page page) {
+        if (open.isEmpty() || open.getLast() != page) {
+            open.addLast(page);
+        }
+        return page.open();
+    }
+
+    private void change(Page page) {
+        if (page.packed != null) {
+            packedBytes -= page.ownBytes();
+            page.packed = null;
+            page.stored = false;
+        }
+        changed.add(page);
+    }
+
+    private void drop(Page page) {
+        change(page);
+        summarize(page, Summary.EMPTY);
+        changed.remove(page);
+        open.remove(page);
+        pages.remove(page.from);
+    }
+
+    private void refresh() {
+        while (!changed.isEmpty()) {
+            Page page = changed.removeFirst();
+            summarize(page, Summary.of(page.open()));
+        }
+    }
+
+    private void summarize(Page page, Summary now) {
+        Summary before = page.summary;
+        for (Tally tally : Tally.VALUES) {
+            totals[tally.index()] += now.count(tally) - before.count(tally);
+            if (now.count(tally) == 0 && before.count(tally) > 0) {
+                having.get(tally.index()).remove(page.from);
+            } else if (now.count(tally) > 0 && before.count(tally) == 0) {
+                having.get(tally.index()).put(page.from, page);
+            }
+        }
+        held += now.held() - before.held();
+        if (before.nextDueMillis() != Long.MAX_VALUE) {
+            byDue.remove(page);
+        }
+        page.summary = now;
+        if (now.nextDueMillis() != Long.MAX_VALUE) {
+            byDue.add(page);
+        }
+    }
+
+    /** Packs the pages that were not used for the longest time. */
+    void trim() {
+        while (open.size() > OPEN_MAX) {
+            close(open.getFirst());
+        }
+    }
+
+    void closeAll() {
+        while (!open.isEmpty()) {
+            close(open.getFirst());
+        }
+    }
+
+    /** A page that has lost jobs joins the one before it, so that scattered jobs fill their pages too. */
+    private void close(Page page) {
+        Page closing = page;
+        Map.Entry<Long, Page> lower = pages.lowerEntry(page.from);
+        if (page.packed == null && lower != null) {
+            Page earlier = lower.getValue();
+            int size = earlier.jobs != null ? earlier.jobs.size() : earlier.summary.count(Tally.ALL);
+            if (size + page.open().size() <= Page.JOBS_MAX) {
+                earlier.open().addAll(page.open());
+                change(earlier);
+                drop(page);
+                closing = earlier;
+            }
+        }
+        if (changed.remove(closing)) {
+            summarize(closing, Summary.of(closing.open()));
+        }
+        if (closing.packed == null) {
+            packedBytes += closing.pack().length;
+            packings++;
+        }
+        closing.jobs = null;
+        open.remove(closing);
+    }
+
+    // --- snapshots ---
+
+    /** All pages, ascending. The caller counts their memory from now on, and must not change them. */
+    List<byte[]> packAll() {
+        closeAll();
+        var all = new ArrayList<byte[]>(pages.size());
+        for (Page page : pages.values()) {
+            all.add(page.pack());
+            page.stored = true;
+        }
+        packedBytes = 0;
+        packings = 0;
+        return all;
+    }
+
+    /**
+     * Adds a page of {@link #packAll} behind the others.
+     *
+     * @return its jobs, to be read at once
+     */
+    List<Job> load(byte[] packed) {
+        List<Job> jobs = JobCodec.unpack(packed);
+        var page = new Page(jobs.getFirst().offset);
+        page.packed = packed;
+        page.stored = true;
+        pages.put(page.from, page);
+        summarize(page, Summary.of(jobs));
+        return jobs;
+    }
+
+    /** Of the pages that are not part of the last snapshot. */
+    long packedBytes() {
+        return packedBytes;
+    }
+
+    /** How often a page was packed since the last snapshot. A replay takes about as many. */
+    long packings() {
+        return packings;
+    }
+
+    long heapBytes() {
+        long openJobs = 0;
+        for (Page page : open) {
+            openJobs += page.open().size();
+        }
+        return packedBytes + (long) PAGE_BYTES * pages.size() + OPEN_JOB_BYTES * openJobs;
+    }
+}

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import io.keptlog.domain.claims.JobChoice;
+import io.keptlog.domain.claims.JobPage;
+import io.keptlog.domain.claims.JobState;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** Finds the jobs that an operator has chosen, in steps that are short enough to run between the calls of workers. Changes nothing. */
+final class JobSearch {
+    private static final long STEP_NANOS = 20_000_000;
+    private static final int CLOCK_EVERY = 256;
+
+    private final ClaimState state;
+    private final JobChoice choice;
+    private final long key;
+    private final @Nullable String reason;
+
+    JobSearch(ClaimState state, JobChoice choice) {
+        this.state = state;
+        this.choice = choice;
+        this.key = Indexer.hash(choice.key());
+        this.reason = choice.reason() == null ? null : choice.reason().toLowerCase(Locale.ROOT);
+    }
+
+    /** Whether the search can find messages that the group has not read yet. */
+    static boolean needsTheLog(JobChoice choice) {
+        return choice.key() != null
+                || choice.state() == null
+                || choice.state() == JobState.SCHEDULED
+                || choice.state() == JobState.HELD;
+    }
+
+    /** @param nextOffset where to go on; null if nothing is left */
+    record Found(List<Job> jobs, @Nullable Long nextOffset) {}
+
+    /** @param stop no job from this offset on is looked at yet; {@link Long#MAX_VALUE} for all */
+    Found find(long fromOffset, long stop, int max, Predicate<Job> wanted) {
+        long beganNanos = System.nanoTime();
+        var found = new ArrayList<Job>();
+        int looked = 0;
+        for (Iterator<Job> jobs = candidates(fromOffset); jobs.hasNext(); ) {
+            Job job = jobs.next();
+            if (job.offset >= stop) {
+                break;
+            }
+            if (++looked % CLOCK_EVERY == 0 && System.nanoTime() - beganNanos > STEP_NANOS) {
+                return new Found(found, job.offset);
+            }
+            if (matches(job) && wanted.test(job)) {
+                if (found.size() == max) {
+                    return new Found(found, job.offset);
+                }
+                found.add(job);
+            }
+        }
+        return new Found(found, stop == Long.MAX_VALUE ? null : Long.valueOf(Math.max(fromOffset, stop)));
+    }
+
+    private Iterator<Job> candidates(long fromOffset) {
+        Window window = state.window;
+        List<Long> offsets = choice.offsets();
+        if (offsets != null) {
+            return offsets.stream()
+                    .filter(offset -> offset >= fromOffset)
+                    .map(window::get)
+                    .filter(Objects::nonNull)
+                    .iterator();
+        }
+        JobState wanted = choice.state();
+        Tally tally = wanted == null
+                ? Tally.ALL
+                : switch (wanted) {
+                    case RUNNING -> Tally.RUNNING;
+                    case RETRYING -> Tally.RETRYING;
+                    case SCHEDULED -> Tally.SCHEDULED;
+                    case HELD -> Tally.BEHIND;
+                    case DEAD -> Tally.DEAD;
+                };
+        return window.all(tally, wanted == JobState.HELD && window.held() == 0 ? Long.MAX_VALUE : fromOffset)
+                .iterator();
+    }
+
+    private boolean matches(Job job) {
+        if ((choice.key() != null && job.key != key)
+                || (reason != null && !job.reason.toLowerCase(Locale.ROOT).contains(reason))) {
+            return false;
+        }
+        // A job that is named by its offset needs no state.
+        return choice.state() == null
+                ? choice.offsets() != null || stateOf(job) != null
+                : stateOf(job) == choice.state();
+    }
+
+    private @Nullable JobState stateOf(Job job) {
+        return switch (job.phase) {
+            case RUNNING -> JobState.RUNNING;
+            case DEAD, MOVED -> JobState.DEAD;
+            case SCHEDULED -> JobState.SCHEDULED;
+            case PAUSED -> JobState.RETRYING;
+            case WAITING -> job.isRetrying() ? JobState.RETRYING : state.window.isHeld(job) ? JobState.HELD : null;
+        };
+    }
+
+    JobPage list(long fromOffset, long stop, int limit, long wallMillis) {
+        Found found = find(fromOffset, stop, limit, job -> stateOf(job) != null);
+        return new JobPage(
+                found.jobs.stream().map(job -> listed(job, wallMillis)).toList(), found.nextOffset);
+    }
+
+    private JobPage.Listed listed(Job job, long wallMillis) {
+        JobState jobState = Objects.requireNonNull(stateOf(job));
+        boolean comes = jobState == JobState.SCHEDULED || jobState == JobState.RETRYING;
+        Change.Claim claim = jobState == JobState.RUNNING ? state.claims.openWithMark(job.claim) : null;
+        return new JobPage.Listed(
+                job.offset,
+                jobState,
+                job.deliveries,
+                job.payloadBytes,
+                comes ? Long.valueOf(job.dueMillis == 0 ? wallMillis : job.dueMillis) : null,
+                job.reason.isEmpty() ? null : job.reason,
+                claim == null ? null : Integer.valueOf(claim.userId()),
+                job.phase == Phase.MOVED,
+                job.copy);
+    }
+}

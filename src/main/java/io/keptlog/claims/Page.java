@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import io.keptlog.domain.claims.Copy;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** Up to {@link #JOBS_MAX} jobs with neighbouring offsets, as objects, as packed bytes or as both. Part of {@link JobPages}. */
+final class Page {
+    static final int JOBS_MAX = 256;
+
+    /** No job of this page has a lower offset, and none of an earlier page has this or a higher one. */
+    final long from;
+    /** Ascending; null while the page is closed. */
+    @Nullable
+    List<Job> jobs;
+    /** Null if the jobs have changed since they were packed. */
+    byte @Nullable [] packed;
+    /** Whether the packed bytes are also a stored record, and counted there. */
+    boolean stored;
+
+    Summary summary = Summary.EMPTY;
+
+    Page(long from) {
+        this.from = from;
+    }
+
+    /**
+     * What can be known of a page without opening it.
+     *
+     * @param counts by {@link Tally}
+     * @param held jobs, on any page, that the jobs of this one hold back
+     * @param followersMax of the longest chain that begins here
+     * @param nextDueMillis {@link Long#MAX_VALUE} if no job waits for its time
+     * @param firstInPlace the offset of the first job of that tally
+     * @param oldestCopies the lowest offset of a copy in each place
+     */
+    record Summary(
+            short[] counts,
+            int held,
+            int followersMax,
+            long nextDueMillis,
+            long firstInPlace,
+            Map<Copy.Place, Long> oldestCopies) {
+        static final Summary EMPTY = of(List.of());
+
+        static Summary of(List<Job> jobs) {
+            var counts = new short[Tally.VALUES.size()];
+            int held = 0;
+            int followersMax = 0;
+            long nextDueMillis = Long.MAX_VALUE;
+            long firstInPlace = Long.MAX_VALUE;
+            Map<Copy.Place, Long> copies = new HashMap<>();
+            // Neighbours are mostly alike, so they are counted in runs.
+            int runBits = 0;
+            int run = 0;
+            for (Job job : jobs) {
+                int bits = Tally.of(job);
+                if (bits != runBits) {
+                    add(counts, runBits, run);
+                    runBits = bits;
+                    run = 0;
+                }
+                run++;
+                held += job.holdsItsKey() ? job.untriedFollowers : 0;
+                followersMax = Math.max(followersMax, job.followers);
+                if (job.phase.waitsForItsTime()) {
+                    nextDueMillis = Math.min(nextDueMillis, job.dueMillis);
+                }
+                if (job.copy == null) {
+                    firstInPlace = Math.min(firstInPlace, job.offset);
+                } else {
+                    copies.merge(job.copy.place(), job.copy.offset(), Math::min);
+                }
+            }
+            add(counts, runBits, run);
+            return new Summary(counts, held, followersMax, nextDueMillis, firstInPlace, Map.copyOf(copies));
+        }
+
+        private static void add(short[] counts, int bits, int jobs) {
+            for (int rest = bits; rest != 0; rest &= rest - 1) {
+                counts[Integer.numberOfTrailingZeros(rest)] += (short) jobs;
+            }
+        }
+
+        int count(Tally tally) {
+            return counts[tally.index()];
+        }
+    }
+
+    List<Job> open() {
+        if (jobs == null) {
+            jobs = packed == null ? new ArrayList<>() : JobCodec.unpack(packed);
+        }
+        return jobs;
+    }
+
+    byte[] pack() {
+        if (packed == null) {
+            packed = JobCodec.pack(Objects.requireNonNull(jobs));
+        }
+        return packed;
+    }
+
+    /** Heap of the packed bytes that nobody else counts. */
+    int ownBytes() {
+        return packed == null || stored ? 0 : packed.length;
+    }
+
+    /** The index of the first job at or after this offset. */
+    static int indexOf(List<Job> jobs, long offset) {
+        int low = 0;
+        int high = jobs.size();
+        while (low < high) {
+            int middle = (low + high) >>> 1;
+            if (jobs.get(middle).offset < offset) {
+                low = middle + 1;
+            } else {
+                high = middle;
+            }
+        }
+        return low;
+    }
+}

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import java.util.List;
+
+/** The kinds of jobs that {@link JobPages} counts and finds without unpacking the pages that have none. A job can be of several. */
+enum Tally {
+    ALL,
+    /** Holds back the group's stored offset. */
+    IN_PLACE,
+    UNREAD,
+    /** Can be claimed now. */
+    READY,
+    /** Was never delivered, and waits behind another job of its key. */
+    BEHIND,
+    /** In its partition, and not scheduled. */
+    DUE,
+    RUNNING,
+    RETRYING,
+    SCHEDULED,
+    /** Blocked or moved. */
+    DEAD,
+    /** A dead letter in its partition. */
+    BLOCKED,
+    MOVED,
+    /** Was moved, and then retried. */
+    REVIVED;
+
+    static final List<Tally> VALUES = List.of(values());
+
+    @SuppressWarnings("EnumOrdinal")
+    int index() {
+        return ordinal();
+    }
+
+    int bit() {
+        return 1 << index();
+    }
+
+    /** The {@link #bit}s of all kinds that the job is of. */
+    static int of(Job job) {
+        int bits = ALL.bit() | (job.read ? 0 : UNREAD.bit()) | (job.isRetrying() ? RETRYING.bit() : 0);
+        if (job.copy == null) {
+            bits |= IN_PLACE.bit() | (job.phase == Phase.SCHEDULED ? 0 : DUE.bit());
+        } else if (job.phase != Phase.MOVED) {
+            bits |= REVIVED.bit();
+        }
+        return bits
+                | switch (job.phase) {
+                    case WAITING -> !job.read
+                            ? 0
+                            : job.before == Job.NONE ? READY.bit() : job.deliveries == 0 ? BEHIND.bit() : 0;
+                    case RUNNING -> RUNNING.bit();
+                    case DEAD -> DEAD.bit() | BLOCKED.bit();
+                    case PAUSED -> 0;
+                    case SCHEDULED -> SCHEDULED.bit();
+                    case MOVED -> DEAD.bit() | MOVED.bit();
+                };
+    }
+}

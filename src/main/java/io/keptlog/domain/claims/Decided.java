@@ -1,0 +1,11 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.domain.claims;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The result of one {@link ClaimCall.Decide}.
+ *
+ * @param nextOffset where the search goes on; null at the end of the partition
+ */
+public record Decided(int count, @Nullable Long nextOffset) {}

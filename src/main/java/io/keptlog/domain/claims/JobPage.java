@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.domain.claims;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Jobs of one partition, by offset.
+ *
+ * @param nextOffset where the search goes on; null at the end of the partition
+ */
+public record JobPage(List<Listed> jobs, @Nullable Long nextOffset) {
+    /**
+     * @param dueMillis Unix time; null unless it is scheduled or retrying
+     * @param userId who has claimed it; null unless it is running
+     * @param moved whether it is a dead letter that the group has passed
+     * @param copy null unless it was ever moved
+     */
+    public record Listed(
+            long offset,
+            JobState state,
+            int deliveries,
+            int payloadBytes,
+            @Nullable Long dueMillis,
+            @Nullable String reason,
+            @Nullable Integer userId,
+            boolean moved,
+            @Nullable Copy copy) {}
+}

@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.groups;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.keptlog.access.AccessControl;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.claims.ClaimCall.Decide.Action;
+import io.keptlog.domain.claims.JobChoice;
+import io.keptlog.domain.claims.JobState;
+import io.keptlog.http.ResourceAccess;
+import io.keptlog.http.ResourceAccess.Topic;
+import io.keptlog.http.WireValues;
+import io.keptlog.http.codec.EventWriter;
+import io.keptlog.http.edge.ApiPaths;
+import io.keptlog.http.extras.ChecksExtras;
+import io.keptlog.http.extras.Extras;
+import io.keptlog.http.extras.StrictBody;
+import io.keptlog.http.extras.Warnings;
+import io.keptlog.http.read.ReadEventsHandler;
+import io.keptlog.service.groups.ClaimService.GroupName;
+import io.keptlog.service.groups.JobService;
+import io.keptlog.service.groups.JobService.Listing;
+import io.keptlog.service.groups.JobService.Outcome;
+import io.keptlog.service.groups.JobService.Position;
+import io.keptlog.service.groups.JobService.Selection;
+import io.swagger.v3.oas.annotations.Operation;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.Base64;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.springframework.http.MediaType;
+import org.springframework.web.bind.annotation.GetMapping;
+import org.springframework.web.bind.annotation.PathVariable;
+import org.springframework.web.bind.annotation.PostMapping;
+import org.springframework.web.bind.annotation.RequestMapping;
+import org.springframework.web.bind.annotation.RestController;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/** What a group has not finished, and an operator's decisions about it. {@code openapi-base.yaml} describes the routes. */
+@RestController
+@ChecksExtras
+@RequestMapping(ApiPaths.GROUP + "/jobs")
+public class JobController {
+    /** The attribute of a request that tells the audit log what was decided. */
+    public static final String DECISION = JobController.class.getName() + ".decision";
+
+    private static final String JOBS = "jobs";
+    private static final String STATE = "state";
+    private static final String KEY = "key";
+    private static final String REASON = "reason";
+    private static final String CURSOR = "cursor";
+    private static final Extras.Known OF_A_LIST =
+            new Extras.Known(Set.of(STATE, KEY, REASON, "limit", CURSOR, "payload"), List.of());
+    private static final Extras.Known NO_PARAMETERS = new Extras.Known(Set.of(), List.of());
+    private static final Pattern CURSOR_FORM = Pattern.compile("j(\\d{1,9})-(\\d{1,18})");
+    private static final int DEFAULT_LIMIT = 100;
+
+    private final JobService jobs;
+    private final ResourceAccess resources;
+    private final EventWriter writer;
+    private final JsonMapper mapper;
+
+    JobController(JobService jobs, ResourceAccess resources, EventWriter writer, JsonMapper mapper) {
+        this.jobs = jobs;
+        this.resources = resources;
+        this.writer = writer;
+        this.mapper = mapper;
+    }
+
+    @Operation(hidden = true)
+    @GetMapping
+    void listJobs(HttpServletRequest request, HttpServletResponse response, @PathVariable("group_id") String group)
+            throws IOException {
+        GroupName name = name(request, group, AccessControl::pollMessages);
+        Extras.refuseAll(request, OF_A_LIST);
+        String key = parameter(request, KEY);
+        var choice = new JobChoice(
+                null,
+                state(parameter(request, STATE)),
+                key == null ? null : key.getBytes(UTF_8),
+                parameter(request, REASON));
+        long limit = WireValues.u32(parameter(request, "limit"), "limit", DEFAULT_LIMIT);
+        if (limit == 0) {
+            throw invalid("limit", "'limit' must be at least 1.");
+        }
+        boolean exactBytes = ReadEventsHandler.exactBytes(request.getParameter("payload"));
+        Listing listing = jobs.list(
+                name, choice, position(parameter(request, CURSOR)), (int) Math.min(limit, JobService.JOBS_MAX));
+        Position next = listing.next();
+        response.setContentType(MediaType.APPLICATION_JSON_VALUE);
+        writer.writeJobs(
+                listing.parts(),
+                next == null ? null : "j" + next.partitionId() + "-" + next.offset(),
+                exactBytes,
+                response.getOutputStream());
+    }
+
+    /** An empty one, as a form sends it, is absent. */
+    private static @Nullable String parameter(HttpServletRequest request, String name) {
+        String[] values = request.getParameterValues(name);
+        if (values != null && values.length > 1) {
+            throw invalid(name, "'" + name + "' appears more than once.");
+        }
+        return values == null || values[0].isEmpty() ? null : values[0];
+    }
+
+    private static Position position(@Nullable String cursor) {
+        if (cursor == null) {
+            return Position.START;
+        }
+        Matcher parts = CURSOR_FORM.matcher(cursor);
+        if (!parts.matches()) {
+            throw invalid(CURSOR, "'cursor' must be that of the previous page of jobs, as it is.");
+        }
+        return new Position(Long.parseLong(parts.group(1)), Long.parseLong(parts.group(2)));
+    }
+
+    record Decision(
+            @Nullable JsonNode jobs,
+            @Nullable String state,
+            @Nullable JsonNode key,
+            @Nullable String reason,
+            @Nullable Boolean dryRun) {
+        boolean onlyCounts() {
+            return Boolean.TRUE.equals(dryRun);
+        }
+    }
+
+    record DecisionReply(long count, boolean more) {}
+
+    @Operation(hidden = true)
+    @PostMapping("/retry")
+    DecisionReply retryJobs(
+            HttpServletRequest request, HttpServletResponse response, @PathVariable("group_id") String group)
+            throws IOException {
+        GroupName name = name(request, group, AccessControl::manageTopic);
+        Decision body = body(request);
+        Selection selection = selection(body);
+        Outcome outcome = jobs.decide(name, Action.RETRY, selection, body.onlyCounts());
+        if (selection.state() == JobState.HELD) {
+            Warnings.add(
+                    response,
+                    "jobs_held",
+                    "A held job cannot pass the earlier one of its key. Retry or skip that one, and it follows.");
+        } else if (outcome.groupIsPaused() && outcome.count() > 0) {
+            Warnings.add(response, "group_paused", "The group is paused, so these jobs come when it is resumed.");
+        }
+        return reply(request, body, selection, outcome);
+    }
+
+    @Operation(hidden = true)
+    @PostMapping("/skip")
+    DecisionReply skipJobs(HttpServletRequest request, @PathVariable("group_id") String group) throws IOException {
+        GroupName name;
+        KeptlogException mayOnlyCancel = null;
+        try {
+            name = name(request, group, AccessControl::manageTopic);
+        } catch (KeptlogException e) {
+            if (e.code() != ErrorCode.UNAUTHORIZED) {
+                throw e;
+            }
+            mayOnlyCancel = e;
+            name = name(request, group, AccessControl::pollMessages);
+        }
+        Decision body = body(request);
+        Selection selection = selection(body);
+        return reply(
+                request,
+                body,
+                selection,
+                mayOnlyCancel == null
+                        ? jobs.decide(name, Action.SKIP, selection, body.onlyCounts())
+                        : jobs.cancel(name, selection, body.onlyCounts(), mayOnlyCancel));
+    }
+
+    /** Keys and reasons can be personal data, so the audit log says only that there were some. */
+    private static DecisionReply reply(
+            HttpServletRequest request, Decision body, Selection selection, Outcome outcome) {
+        JobState state = selection.state();
+        request.setAttribute(
+                DECISION,
+                outcome.count() + " " + (state == null ? "named" : state.wireName()) + " jobs"
+                        + (selection.key() == null ? "" : ", by key")
+                        + (selection.reason() == null ? "" : ", by reason")
+                        + (body.onlyCounts() ? ", dry run" : ""));
+        return new DecisionReply(outcome.count(), outcome.more());
+    }
+
+    private Decision body(HttpServletRequest request) throws IOException {
+        Decision body = StrictBody.read(
+                request, mapper, Decision.class, List.of(JOBS, STATE, KEY, REASON, "dry_run"), List::of);
+        Extras.refuseAll(request, NO_PARAMETERS);
+        return body;
+    }
+
+    private static Selection selection(Decision body) {
+        JsonNode named = body.jobs();
+        byte[] key = key(body.key());
+        if (named == null || named.isNull()) {
+            if (body.state() == null) {
+                throw new KeptlogException(
+                        ErrorCode.BAD_REQUEST,
+                        "Choose the jobs by 'jobs', or by 'state' with 'key' and 'reason' if you like.",
+                        STATE);
+            }
+            return new Selection(null, state(body.state()), key, body.reason());
+        }
+        if (body.state() != null || key != null || body.reason() != null) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST, "'jobs' cannot be combined with 'state', 'key' or 'reason'.", JOBS);
+        }
+        if (!named.isArray() || named.isEmpty() || named.size() > JobService.JOBS_MAX) {
+            throw invalid(JOBS, "'jobs' must list 1 to " + JobService.JOBS_MAX + " jobs. Choose more by 'state'.");
+        }
+        // Other members are allowed, so that the jobs of a list can be sent back as they are.
+        return new Selection(
+                named.valueStream()
+                        .map(job -> new Position(number(job, "partition_id"), number(job, "offset")))
+                        .toList(),
+                null,
+                null,
+                null);
+    }
+
+    private static long number(JsonNode job, String member) {
+        JsonNode value = job.path(member);
+        if (!value.isIntegralNumber() || !value.canConvertToLong() || value.longValue() < 0) {
+            throw invalid(JOBS, "Each of 'jobs' needs '" + member + "', a whole number that is not negative.");
+        }
+        return value.longValue();
+    }
+
+    /** As an event shows it. A whole number is its digits, as when it is taken from a payload. */
+    private static byte @Nullable [] key(@Nullable JsonNode sent) {
+        if (sent == null || sent.isNull()) {
+            return null;
+        }
+        if (sent.isString() || sent.isIntegralNumber()) {
+            return sent.asString().getBytes(UTF_8);
+        }
+        String reason = "'key' must be text, or an object whose member 'base64' has its bytes.";
+        if (!sent.path("base64").isString()) {
+            throw invalid(KEY, reason);
+        }
+        try {
+            return Base64.getDecoder().decode(sent.path("base64").asString());
+        } catch (IllegalArgumentException e) {
+            throw invalid(KEY, reason);
+        }
+    }
+
+    private static @Nullable JobState state(@Nullable String text) {
+        return text == null
+                ? null
+                : Arrays.stream(JobState.values())
+                        .filter(state -> state.name().equalsIgnoreCase(text.strip()))
+                        .findAny()
+                        .orElseThrow(
+                                () -> invalid(STATE, "'state' must be running, retrying, scheduled, held or dead."));
+    }
+
+    private static KeptlogException invalid(String field, String reason) {
+        return new KeptlogException(ErrorCode.INVALID_FORMAT, reason, field);
+    }
+
+    private GroupName name(HttpServletRequest request, String group, ResourceAccess.TopicCheck check) {
+        Topic at = resources.topic(request, check);
+        return new GroupName(at.stream(), at.topic(), Identifier.parse(group, "group_id"));
+    }
+}

@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.groups;
+
+import io.keptlog.claims.ClaimRouter;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.UserEntry;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.ClaimCall.Decide.Action;
+import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.Decided;
+import io.keptlog.domain.claims.JobChoice;
+import io.keptlog.domain.claims.JobPage;
+import io.keptlog.domain.claims.JobPage.Listed;
+import io.keptlog.domain.claims.JobState;
+import io.keptlog.service.CatalogLookup;
+import io.keptlog.service.FormatGate;
+import io.keptlog.service.OpenLogs;
+import io.keptlog.service.groups.ClaimService.Group;
+import io.keptlog.service.groups.ClaimService.GroupName;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
+import io.keptlog.storage.PartitionLog;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** Lists, retries and skips the jobs of a group, partition by partition. After an error, a decision may have been carried out for some. Thread-safe. */
+public final class JobService {
+    /** Jobs on a page, and jobs that a decision names one by one. */
+    public static final int JOBS_MAX = 1_000;
+    /** A page ends with the job whose payload reaches this. */
+    private static final long PAGE_MAX_BYTES = 16 << 20;
+
+    private static final int LISTING_MAX_MILLIS = 3_000;
+    private static final int DECIDING_MAX_MILLIS = 10_000;
+    private static final String FEATURE = "Lists of jobs and decisions about them";
+
+    private final Catalog catalog;
+    private final OpenLogs openLogs;
+    private final ClaimRouter router;
+    private final ClaimService claims;
+    private final Duration writeTimeout;
+
+    public JobService(
+            Catalog catalog, OpenLogs openLogs, ClaimRouter router, ClaimService claims, Duration writeTimeout) {
+        this.catalog = catalog;
+        this.openLogs = openLogs;
+        this.router = router;
+        this.claims = claims;
+        this.writeTimeout = writeTimeout;
+    }
+
+    /** A job, or a place in a list of jobs. */
+    public record Position(long partitionId, long offset) {
+        public static final Position START = new Position(0, 0);
+    }
+
+    /** @param users the names of those who have claimed these jobs, by id */
+    public record Part(int partitionId, List<Listed> jobs, JobMessages messages, Map<Integer, String> users) {}
+
+    /** @param next null behind the last page */
+    public record Listing(List<Part> parts, @Nullable Position next) {}
+
+    /** By partition and offset. A search that takes long returns a short page. */
+    public Listing list(GroupName name, JobChoice choice, Position from, int limit) {
+        Group group = Group.find(catalog.state(), name);
+        new FormatGate(catalog).require(Format.JOBS, FEATURE);
+        var enough = Deadline.inMillis(LISTING_MAX_MILLIS);
+        var parts = new ArrayList<Part>();
+        int room = limit;
+        long bytes = 0;
+        Position at = from;
+        while (at.partitionId < group.topic().partitions().size()) {
+            if (enough.passed()) {
+                return new Listing(parts, at);
+            }
+            PartitionSpec partition = CatalogLookup.partition(group.topic(), at.partitionId);
+            // One more, so that the last page has no cursor even if it is full.
+            JobPage page = call(group, partition, new ClaimCall.ListJobs(choice, at.offset, room + 1));
+            int taken = 0;
+            while (taken < Math.min(room, page.jobs().size()) && bytes < PAGE_MAX_BYTES) {
+                bytes += page.jobs().get(taken++).payloadBytes();
+            }
+            room -= taken;
+            if (taken > 0) {
+                parts.add(part(partition, page.jobs().subList(0, taken)));
+            }
+            if (taken < page.jobs().size()) {
+                return new Listing(
+                        parts,
+                        new Position(at.partitionId, page.jobs().get(taken).offset()));
+            }
+            Long next = page.nextOffset();
+            at = next == null ? new Position(at.partitionId + 1, 0) : new Position(at.partitionId, next);
+        }
+        return new Listing(parts, null);
+    }
+
+    private Part part(PartitionSpec partition, List<Listed> jobs) {
+        Map<Long, Copy> copies = new HashMap<>();
+        Map<Integer, String> users = new HashMap<>();
+        for (Listed job : jobs) {
+            if (job.copy() != null) {
+                copies.put(job.offset(), job.copy());
+            }
+            UserEntry user =
+                    job.userId() == null ? null : catalog.state().users().get(job.userId());
+            if (user != null) {
+                users.put(user.id(), user.username());
+            }
+        }
+        PartitionLog log = openLogs.require(partition, Deadline.in(writeTimeout), ErrorCode.TRANSIENT_NOT_ACCEPTED);
+        long[] offsets = jobs.stream().mapToLong(Listed::offset).toArray();
+        return new Part(
+                partition.ref().partitionId(), jobs, new JobMessages(catalog, openLogs, log, offsets, copies), users);
+    }
+
+    /**
+     * @param named null to choose by the other three
+     * @param state with named jobs, only those of this state
+     */
+    public record Selection(
+            @Nullable List<Position> named, @Nullable JobState state, byte @Nullable [] key, @Nullable String reason) {}
+
+    /** @param more whether the time was over before all jobs were looked at */
+    public record Outcome(long count, boolean more, boolean groupIsPaused) {}
+
+    /** One call passes each job once, so it does not retry again what fails meanwhile. */
+    public Outcome decide(GroupName name, Action action, Selection selection, boolean dryRun) {
+        Group group = Group.find(catalog.state(), name);
+        new FormatGate(catalog).require(Format.JOBS, FEATURE);
+        Map<PartitionSpec, JobChoice> choices = choices(group, selection);
+        boolean paused = group.entry().options().paused();
+        if (!dryRun && !group.entry().claimed()) {
+            // A decision that is about nothing must not make the group hold back retention.
+            Outcome tried = decide(name, action, selection, true);
+            if (tried.count == 0) {
+                return tried;
+            }
+            group = claims.beginClaims(name);
+        }
+        var enough = Deadline.inMillis(DECIDING_MAX_MILLIS);
+        long count = 0;
+        for (Map.Entry<PartitionSpec, JobChoice> choice : choices.entrySet()) {
+            for (Long next = 0L; next != null; ) {
+                if (enough.passed()) {
+                    return new Outcome(count, true, paused);
+                }
+                Decided decided =
+                        call(group, choice.getKey(), new ClaimCall.Decide(action, choice.getValue(), next, dryRun));
+                count += decided.count();
+                next = decided.nextOffset();
+            }
+        }
+        return new Outcome(count, false, paused);
+    }
+
+    /**
+     * Skips scheduled jobs, for a user who may not skip others.
+     *
+     * @param refusal is thrown if the selection has others
+     */
+    public Outcome cancel(GroupName name, Selection selection, boolean dryRun, KeptlogException refusal) {
+        var scheduled = new Selection(selection.named, JobState.SCHEDULED, selection.key, selection.reason);
+        boolean allowed = selection.named == null
+                ? selection.state == JobState.SCHEDULED
+                : decide(name, Action.SKIP, scheduled, true).count >= decide(name, Action.SKIP, selection, true).count;
+        if (!allowed) {
+            throw refusal;
+        }
+        return decide(name, Action.SKIP, scheduled, dryRun);
+    }
+
+    private static Map<PartitionSpec, JobChoice> choices(Group group, Selection selection) {
+        Map<PartitionSpec, JobChoice> choices = new LinkedHashMap<>();
+        if (selection.named == null) {
+            var choice = new JobChoice(null, selection.state, selection.key, selection.reason);
+            group.topic().specs().forEach(partition -> choices.put(partition, choice));
+        } else {
+            selection.named.stream()
+                    .collect(Collectors.groupingBy(Position::partitionId))
+                    .forEach((partitionId, jobs) -> choices.put(
+                            CatalogLookup.partition(group.topic(), partitionId),
+                            new JobChoice(
+                                    jobs.stream()
+                                            .map(Position::offset)
+                                            .distinct()
+                                            .sorted()
+                                            .toList(),
+                                    selection.state,
+                                    null,
+                                    null)));
+        }
+        return choices;
+    }
+
+    private <R> R call(Group group, PartitionSpec partition, ClaimCall<R> call) {
+        return router.call(partition, group.entry().id(), call, Deadline.in(writeTimeout));
+    }
+}

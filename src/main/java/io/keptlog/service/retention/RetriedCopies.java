@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.retention;
+
+import io.keptlog.claims.ClaimRouter;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.StreamEntry;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.GroupOptions.DeadLetterTopic;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
+
+/** A dead letter that was retried holds back the retention of its copy until it is finished, because its original may be gone. Thread-safe. */
+public final class RetriedCopies {
+    private static final int ASKING_MAX_MILLIS = 5_000;
+
+    private final Catalog catalog;
+    private final ClaimRouter router;
+
+    public RetriedCopies(Catalog catalog, ClaimRouter router) {
+        this.catalog = catalog;
+        this.router = router;
+    }
+
+    /**
+     * The oldest message of this partition that such a job needs, or {@link Long#MAX_VALUE}.
+     *
+     * @throws io.keptlog.domain.KeptlogException a group could not be asked
+     */
+    public long oldestNeeded(PartitionSpec partition) {
+        PartitionRef ref = partition.ref();
+        StreamEntry stream = catalog.state().streams().get(ref.streamId());
+        long oldest = Long.MAX_VALUE;
+        if (stream == null || !catalog.uses(Format.JOBS)) {
+            return oldest;
+        }
+        var call = new ClaimCall.OldestNeededCopy(
+                new Copy.Place(ref.topicId(), ref.partitionId(), partition.incarnation()));
+        for (TopicEntry topic : stream.topics().values()) {
+            for (GroupEntry group : topic.groups().values()) {
+                DeadLetterTopic target = group.options().deadLetterTopic();
+                if (group.claimed() && target != null && target.topicId() == ref.topicId()) {
+                    for (PartitionSpec source : topic.specs()) {
+                        oldest = Math.min(
+                                oldest, router.call(source, group.id(), call, Deadline.inMillis(ASKING_MAX_MILLIS)));
+                    }
+                }
+            }
+        }
+        return oldest;
+    }
+}
