@@ -52,6 +52,8 @@ class ArchiveCommandsTest {
         assertThat(run(0, "archive verify " + url).out()).contains("No damage found.");
         assertThat(run(2, restore + " --until 2001-01-01T00:00+01:00").err()).contains("no moment at or before");
         assertThat(run(2, restore + " --until 2001-01-01T00:00").err()).contains("with a zone");
+        assertThat(run(2, restore + " --commit 7").err()).contains("no commit 7, only 1 to 1");
+        assertThat(run(2, restore + " --commit 1 --until " + time).err()).contains("cannot be combined");
         assertThat(run(2, restore + " --topic s nothing").err()).contains("topic does not exist");
         assertThat(run(2, restore + " --topic s t0 --take-over").err()).contains("cannot be combined");
         assertThat(run(0, restore + " --topic s t0 --until " + time).out())

@@ -166,6 +166,9 @@ class S3StoreTest {
     @Test
     @Tag("long")
     void anUploadThatIsStuckOverTlsEndsAndClosesItsConnection(@TempDir Path directory) throws Exception {
+        // The first upload of a JVM loads the SDK, which must not count as silence.
+        mock = exchange -> answer(exchange, 200, "");
+        store.put("data/0", ByteBuffer.wrap(BYTES));
         char[] password = TestKeys.PASSWORD.toCharArray();
         KeyStore keys =
                 KeyStore.getInstance(TestKeys.create(directory.resolve("keys")).toFile(), password);
