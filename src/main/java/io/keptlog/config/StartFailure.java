@@ -11,7 +11,9 @@ import java.nio.file.FileSystemException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import org.springframework.boot.context.config.ConfigDataException;
 import org.springframework.boot.context.properties.bind.BindException;
@@ -68,7 +70,8 @@ public final class StartFailure {
                     + (e.getProperty() == null || isSecret(e.getName().toString())
                             ? "."
                             : ": '" + e.getProperty().getValue() + "' ("
-                                    + e.getProperty().getOrigin() + ")."));
+                                    + e.getProperty().getOrigin() + ").")
+                    + choices(e));
             case InvalidConfigurationPropertyNameException e -> Optional.of(
                     "Invalid name of a setting: " + e.getName() + ".");
             case ConfigDataException e -> Optional.ofNullable(e.getMessage());
@@ -77,6 +80,13 @@ public final class StartFailure {
             case FileNotFoundException e -> Optional.of("Cannot read " + e.getMessage() + ".");
             default -> Optional.empty();
         };
+    }
+
+    private static String choices(BindException e) {
+        Object[] constants = e.getTarget().getType().toClass().getEnumConstants();
+        return constants == null
+                ? ""
+                : " Choose one of " + Arrays.toString(constants).toLowerCase(Locale.ROOT) + ".";
     }
 
     private static String file(FileSystemException e) {

@@ -186,6 +186,11 @@ class SettingsTest {
     }
 
     @Test
+    void aMisspelledChoiceGetsTheListOfChoices() {
+        assertThat(refusal(Map.of("keptlog.archive.on-empty", "restor"))).endsWith("[refuse, restore, start].");
+    }
+
+    @Test
     void whatPeopleCanPutRightIsOneLineAndADefectIsNot() {
         assertThat(StartFailure.describe(new IllegalStateException(
                         "outer", new UncheckedIOException(new AccessDeniedException("/data")))))

@@ -6,7 +6,8 @@ import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.domain.Deadline;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.Objects;
+import java.time.Instant;
+import org.jspecify.annotations.Nullable;
 
 /** Runs a standby until the process ends, and prints a line when it begins or ceases to keep up, and otherwise at most one a minute. */
 final class StandbyLoop {
@@ -15,7 +16,8 @@ final class StandbyLoop {
     private static final Duration PRINT_EVERY = Duration.ofMinutes(1);
 
     /** A line of JSON. */
-    record Line(long commit, String moment, long behindSeconds, long behindBytes, boolean failing, String reason) {}
+    record Line(
+            long commit, @Nullable Instant moment, long behindSeconds, long behindBytes, @Nullable String failure) {}
 
     private final Standby standby;
     private final OutputOption output;
@@ -52,11 +54,10 @@ final class StandbyLoop {
         output.print(
                 new Line(
                         status.commit(),
-                        Objects.toString(status.moment(), ""),
+                        status.moment(),
                         status.behind().toSeconds(),
                         status.behindBytes(),
-                        failing,
-                        Objects.toString(status.failure(), "")),
+                        status.failure()),
                 failing
                         ? "The standby is " + status.behind().toSeconds() + " s behind, and keeps trying. "
                                 + status.failure()

@@ -15,12 +15,15 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The state of the whole server: the faults of all stores, which stay until somebody acts, and what a power failure could destroy.
  * Thread-safe.
  */
 public final class HealthService implements ExplainService.Problems {
+    private static final int ENDS_SHOWN_MAX = 10;
+
     private final Catalog catalog;
     private final PartitionLogs logs;
     private final OffsetStore offsets;
@@ -53,6 +56,8 @@ public final class HealthService implements ExplainService.Problems {
                 .filter(kept -> topic.specs().stream().anyMatch(kept::stopsRetentionOf))
                 .forEach(kept -> problems.add(
                         "Recovery report " + kept.id() + ", " + kept.report().detail()));
+        reports.getOrDefault(0L, List.of())
+                .forEach(kept -> afterRestore(kept, topic).ifPresent(problems::add));
         for (PartitionSpec spec : topic.specs()) {
             String partition = "Partition " + spec.ref().partitionId();
             var open = reports.getOrDefault(spec.incarnation(), List.of());
@@ -61,18 +66,26 @@ public final class HealthService implements ExplainService.Problems {
                             .noneMatch(kept -> kept.report().detail().contains(fault.reason())))
                     .forEach(fault ->
                             problems.add(partition + ": " + fault.reason() + adviceAfterResolving(spec, fault)));
-            for (RecoveryReport.KeptReport kept : reports.getOrDefault(0L, List.of())) {
-                RecoveryReport.Restored.End end = kept.openRestoreOf(spec);
-                if (end != null) {
-                    problems.add(partition + ", recovery report " + kept.id()
-                            + ": After a restore, messages may be missing from offset " + end.offset()
-                            + " on, and retention waits." + advice(kept));
-                }
-            }
             open.forEach(kept -> problems.add(partition + ", recovery report " + kept.id() + ": "
                     + kept.report().detail() + advice(kept)));
         }
         return problems;
+    }
+
+    /** One line for the whole topic, because commands print each. */
+    private static Optional<String> afterRestore(RecoveryReport.KeptReport kept, TopicEntry topic) {
+        List<String> ends = topic.specs().stream()
+                .flatMap(spec -> Stream.ofNullable(kept.openRestoreOf(spec)))
+                .map(end -> "offset " + end.offset() + " in partition "
+                        + end.partition().partitionId())
+                .toList();
+        if (ends.isEmpty()) {
+            return Optional.empty();
+        }
+        return Optional.of("Recovery report " + kept.id() + ": After a restore, messages may be missing from "
+                + ends.stream().limit(ENDS_SHOWN_MAX).collect(Collectors.joining(", "))
+                + (ends.size() > ENDS_SHOWN_MAX ? "; GET /recovery has the other partitions" : "")
+                + ". Retention waits." + advice(kept));
     }
 
     /** Resolving a report repairs nothing, so its advice holds for as long as the fault lasts. */
