@@ -7,6 +7,7 @@ import io.keptlog.domain.HeapBudget;
 import io.keptlog.domain.HeapBudget.Share;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
+import io.keptlog.http.edge.ConnectionMemory;
 import io.keptlog.http.edge.RequestBudget;
 import io.keptlog.http.edge.TrustedProxies;
 import io.keptlog.service.users.UserService;
@@ -79,8 +80,6 @@ public record KeptlogProperties(
     static final int LIVE_READERS_PER_USER_DEFAULT = 3_072;
     /** Connections of a server; fewer if the heap is small. */
     static final int CONNECTIONS_MAX = 8_192;
-    /** Heap that an open connection takes, including 48 KiB of Tomcat's socket buffers. */
-    static final int CONNECTION_BYTES = 56 << 10;
 
     /**
      * Event streams and long polls.
@@ -274,15 +273,15 @@ public record KeptlogProperties(
     public long bytesInFlight() {
         return maxBytesInFlight != null
                 ? maxBytesInFlight.toBytes()
-                : heapShares().bodyBytes(maxRequestBody.toBytes());
+                : heapShares(false).bodyBytes(maxRequestBody.toBytes());
     }
 
     HeapBudget heap() {
         return HeapBudget.ofProcess(cluster.metadataUri() != null);
     }
 
-    HeapShares heapShares() {
-        return new HeapShares(heap(), OpenFileLimit.ofProcess());
+    HeapShares heapShares(boolean tls) {
+        return new HeapShares(heap(), OpenFileLimit.ofProcess(), tls);
     }
 
     long pendingBytes() {
@@ -342,8 +341,10 @@ public record KeptlogProperties(
      * The defaults of the settings that limit memory, as shares of the heap, so that a server with a small heap refuses requests before it runs
      * out of memory. With a large heap the values of {@link Limits} apply.
      */
-    record HeapShares(HeapBudget heap, OpenFileLimit openFiles) {
+    record HeapShares(HeapBudget heap, OpenFileLimit openFiles, boolean tls) {
         private static final int CONNECTIONS_MIN = 64;
+        /** This part of the connections' share is left for requests when all readers wait. */
+        private static final int BUSY_PART = 8;
 
         /** For request bodies being processed: their share, but at least enough for the largest body. */
         long bodyBytes(long largestBodyBytes) {
@@ -352,9 +353,23 @@ public record KeptlogProperties(
 
         /** All connections together take at most their share of the heap and of the open files. */
         int connections() {
+            long share = heap.bytes(Share.CONNECTIONS);
+            long eachBytes = connectionBytes() + ConnectionMemory.WAITING_BYTES * 3L / 4;
             return Math.min(
                     openFiles.connections(),
-                    Math.clamp(heap.bytes(Share.CONNECTIONS) / CONNECTION_BYTES, CONNECTIONS_MIN, CONNECTIONS_MAX));
+                    Math.clamp((share - share / BUSY_PART) / eachBytes, CONNECTIONS_MIN, CONNECTIONS_MAX));
+        }
+
+        long connectionBytes() {
+            return (long) ConnectionMemory.CONNECTION_BYTES + (tls ? ConnectionMemory.TLS_BYTES : 0);
+        }
+
+        /** What open connections leave for busy and waiting ones. More than that only if the settings allow more than the heap does. */
+        long connectionMemoryBytes(int connections, int readers) {
+            long share = heap.bytes(Share.CONNECTIONS);
+            return Math.max(
+                    share - connections * connectionBytes(),
+                    (long) readers * ConnectionMemory.WAITING_BYTES + share / BUSY_PART);
         }
 
         /** At most three quarters of the connections, so that writers can always connect. */

@@ -157,8 +157,8 @@ public class ServerConfiguration {
         /** By default one address may hold three quarters of all connections, so that other clients can always connect. */
         @Bean
         HttpSettings httpSettings(KeptlogProperties properties, Environment environment) {
-            int connections = environment.getProperty(
-                    MAX_CONNECTIONS, Integer.class, properties.heapShares().connections());
+            var shares = properties.heapShares(ReadyNote.isEncrypted(environment));
+            int connections = environment.getProperty(MAX_CONNECTIONS, Integer.class, shares.connections());
             OpenFileLimit.ofProcess().checkConnections(connections);
             Integer perAddress = properties.maxConnectionsPerAddress();
             return new HttpSettings(
@@ -169,6 +169,7 @@ public class ServerConfiguration {
                     properties.maxWritesInFlightPerUser(),
                     connections,
                     perAddress != null ? perAddress : Math.max(1, connections * 3 / 4),
+                    shares.connectionMemoryBytes(connections, properties.live().readers(shares)),
                     properties.accessLog(),
                     properties.allowedOrigins(),
                     new TrustedProxies(properties.trustedProxies()),
@@ -270,10 +271,10 @@ public class ServerConfiguration {
     }
 
     @Bean
-    WaitingClients waitingClients(KeptlogProperties properties, ServiceMeters meters) {
+    WaitingClients waitingClients(KeptlogProperties properties, ServiceMeters meters, Environment environment) {
+        var shares = properties.heapShares(ReadyNote.isEncrypted(environment));
         var readers = new WaitingClients(
-                properties.live().readers(properties.heapShares()),
-                properties.live().readersPerUser(properties.heapShares()));
+                properties.live().readers(shares), properties.live().readersPerUser(shares));
         meters.liveReaders(readers::count);
         return readers;
     }

@@ -12,24 +12,26 @@ public record HeapBudget(long heapBytes, boolean broker) {
     private static final long SERVER_BYTES = 32 << 20;
     /** This part of the heap stays free for the garbage collector and for what has no share. */
     private static final int FREE_PART = 10;
-    /** Enough for the most connections that a server takes by default, with TLS. */
-    private static final long CONNECTIONS_MAX_BYTES = 448 << 20;
+    /** Enough for the most connections that a server takes by default. */
+    private static final long CONNECTIONS_BYTES = 256 << 20;
+    /** Connections keep this part of a very large heap, because those with TLS need more. */
+    private static final int CONNECTIONS_PART = 5;
 
     /** The uses of the heap, each with its percentage of what the server itself leaves. Both columns add up to 100. */
     public enum Share {
         /** Open connections, with their requests and their waiting clients. */
-        CONNECTIONS(46, 22),
+        CONNECTIONS(43, 22),
         /** Request bodies that are being processed. */
-        BODIES(18, 14),
+        BODIES(14, 14),
         /** Arrays that are kept for later requests. */
-        POOLED_ARRAYS(4, 4),
+        POOLED_ARRAYS(3, 3),
         /** The state of all groups that claim. */
-        CLAIMS(16, 12),
+        CLAIMS(26, 14),
         IDEMPOTENCY_KEYS(7, 7),
         /** The consumer offsets of a single node. */
-        OFFSETS(4, 0),
+        OFFSETS(3, 0),
         /** Messages that were inflated, or fetched from another machine, and that their readers have not taken yet. */
-        UNREAD_MESSAGES(4, 6),
+        UNREAD_MESSAGES(3, 6),
         /** The cache of inflated blocks. */
         INFLATED_BLOCKS(1, 1),
         /** The newest frames of a broker's partitions. */
@@ -39,7 +41,7 @@ public record HeapBudget(long heapBytes, boolean broker) {
         /** Entries that bookies have not confirmed yet. */
         PENDING_ENTRIES(0, 12),
         /** The partitions that a broker owns. Nothing enforces this share. */
-        PARTITIONS(0, 10);
+        PARTITIONS(0, 9);
 
         private final int nodePercent;
         private final int brokerPercent;
@@ -59,12 +61,13 @@ public record HeapBudget(long heapBytes, boolean broker) {
         return ofProcess(false);
     }
 
-    /** In a large heap, bodies and claims divide what the connections do not need. */
+    /** In a large heap, bodies get what the connections do not need. */
     public long bytes(Share share) {
-        long surplus = Math.max(0, byPercent(Share.CONNECTIONS) - CONNECTIONS_MAX_BYTES);
+        long surplus =
+                Math.max(0, byPercent(Share.CONNECTIONS) - Math.max(CONNECTIONS_BYTES, heapBytes / CONNECTIONS_PART));
         return switch (share) {
             case CONNECTIONS -> byPercent(share) - surplus;
-            case BODIES, CLAIMS -> byPercent(share) + surplus / 2;
+            case BODIES -> byPercent(share) + surplus;
             default -> byPercent(share);
         };
     }

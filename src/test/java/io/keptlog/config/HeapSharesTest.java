@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -33,10 +34,13 @@ class HeapSharesTest {
             long sum = Stream.of(Share.values()).mapToLong(heap::bytes).sum();
             assertThat(sum + SERVER_BYTES).isBetween(heap.heapBytes() * 89 / 100, heap.heapBytes() * 98 / 100);
 
-            var shares = new HeapShares(heap, new OpenFileLimit(65_536));
+            var shares = new HeapShares(heap, new OpenFileLimit(65_536), false);
             assertThat(shares.bodyBytes(Limits.REQUEST_BODY_DEFAULT_BYTES)).isEqualTo(heap.bytes(Share.BODIES));
-            assertThat((long) shares.connections() * KeptlogProperties.CONNECTION_BYTES)
-                    .isLessThanOrEqualTo(heap.bytes(Share.CONNECTIONS));
+            for (HeapShares each : List.of(shares, new HeapShares(heap, shares.openFiles(), true))) {
+                assertThat(each.connections() * each.connectionBytes()
+                                + each.connectionMemoryBytes(each.connections(), each.liveReaders()))
+                        .isLessThanOrEqualTo(heap.bytes(Share.CONNECTIONS));
+            }
             assertThat(shares.liveReaders()).isLessThan(shares.connections());
             assertThat(shares.liveReadersPerUser()).isLessThan(shares.liveReaders());
         }
@@ -70,13 +74,13 @@ class HeapSharesTest {
     }
 
     @Test
-    void aLargeHeapHasTheLimitsAndASmallOneOf512MebibytesHasTwoThousandReaders() {
-        var large = new HeapShares(node(4096), new OpenFileLimit(65_536));
+    void aLargeHeapHasTheLimitsAndTheContainerOf512MebibytesHasTwoThousandReaders() {
+        var large = new HeapShares(node(4096), new OpenFileLimit(65_536), false);
         assertThat(large.connections()).isEqualTo(KeptlogProperties.CONNECTIONS_MAX);
         assertThat(large.liveReaders()).isEqualTo(KeptlogProperties.LIVE_READERS_DEFAULT);
         assertThat(large.liveReadersPerUser()).isEqualTo(KeptlogProperties.LIVE_READERS_PER_USER_DEFAULT);
-        assertThat(new HeapShares(node(495), new OpenFileLimit(65_536)).liveReadersPerUser())
-                .isGreaterThan(2_100);
+        assertThat(new HeapShares(node(247), new OpenFileLimit(65_536), false).liveReadersPerUser())
+                .isGreaterThan(2_000);
     }
 
     @Test
@@ -89,17 +93,18 @@ class HeapSharesTest {
 
     /** And a few more, because a body is counted a moment longer than until its sender has the answer. */
     @Test
-    void aHeapOf384MebibytesHasRoomForBatchesOf1000MessagesFrom32ConnectionsOfOneUser() {
+    void aHeapOf512MebibytesHasRoomForBatchesOf1000MessagesFrom32ConnectionsOfOneUser() {
         long bodyBytes = 370_000;
         long ofOneUser =
-                new HeapShares(node(384), new OpenFileLimit(65_536)).bodyBytes(Limits.REQUEST_BODY_DEFAULT_BYTES) / 2;
+                new HeapShares(node(512), new OpenFileLimit(65_536), false).bodyBytes(Limits.REQUEST_BODY_DEFAULT_BYTES)
+                        / 2;
         assertThat(ofOneUser).isGreaterThanOrEqualTo(36 * RequestBudget.heldBy(bodyBytes));
     }
 
     @Test
     void connectionsReadersAndPartitionsFitIntoTheOpenFiles() {
         var openFiles = new OpenFileLimit(1024);
-        var shares = new HeapShares(node(4096), openFiles);
+        var shares = new HeapShares(node(4096), openFiles, false);
         assertThat(shares.connections()).isEqualTo(448);
         assertThat(shares.liveReaders()).isEqualTo(336);
         assertThat(openFiles.partitions()).isEqualTo(448);

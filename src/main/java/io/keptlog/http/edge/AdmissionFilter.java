@@ -67,11 +67,13 @@ final class AdmissionFilter extends HttpFilter {
         }
         try {
             if (budget.enter(caller.share())) {
+                HttpProtocol.countsForUser(true);
                 serve(caller, kind, request, response, chain);
             } else {
                 ErrorWriter.refuse(request, response, budget.tooManyRequests());
             }
         } finally {
+            HttpProtocol.countsForUser(false);
             budget.leave(caller.share());
         }
     }

@@ -20,6 +20,7 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.apache.catalina.Valve;
 import org.apache.catalina.core.StandardHost;
@@ -64,10 +65,6 @@ import tools.jackson.databind.type.LogicalType;
 /** Configures Tomcat, the firewall, JSON and the admission of requests. */
 @Configuration(proxyBeanMethods = false)
 public class EdgeConfiguration implements WebMvcConfigurer {
-    /** All users can have half as many requests in progress as there are connections: each holds up to 44 KiB until its reply is read. */
-    private static final int REQUESTS_PART = 2;
-    /** Written to a socket at once. A poll of 1,000 × 256 B needs less than half of the system time that it needs with 8 KiB. */
-    private static final int SOCKET_WRITE_BYTES = 32 << 10;
     /**
      * The system buffers this much of a reply that the client has not read. By default it buffers 4 MB per connection, and hundreds of unread replies keep the server busy with
      * filling them.
@@ -87,6 +84,8 @@ public class EdgeConfiguration implements WebMvcConfigurer {
         TrustedProxies proxies = settings.trustedProxies();
         return factory -> {
             factory.setProtocol(HttpProtocol.class.getName());
+            // There are no sessions, so Tomcat need not parse cookies.
+            factory.getSettings().getSession().setTrackingModes(Set.of());
             factory.addEngineValves(new UnreadBody(Duration.ofMillis(UNREAD_BODY_MAX_MILLIS)));
             if (settings.accessLog() != null) {
                 factory.addEngineValves(accessLog(settings.accessLog()));
@@ -102,13 +101,12 @@ public class EdgeConfiguration implements WebMvcConfigurer {
                 connector.setParseBodyMethods("");
                 if (connector.getProtocolHandler() instanceof HttpProtocol fair) {
                     fair.maxConnectionsPerAddress(settings.connectionsPerAddress(), proxies::contains);
+                    fair.serve(connector, settings.connectionMemoryBytes());
                     drain.add(fair);
                 }
                 // With "Expect: 100-continue", a client gets a refusal before it sends a large body.
                 connector.setProperty("continueResponseTiming", ContinueResponseTiming.ON_REQUEST_BODY_READ.toString());
                 connector.setProperty("maxConnections", Integer.toString(settings.connections()));
-                connector.setProperty("socket.appReadBufSize", Integer.toString(HttpProtocol.SOCKET_READ_BYTES));
-                connector.setProperty("socket.appWriteBufSize", Integer.toString(SOCKET_WRITE_BYTES));
                 connector.setProperty("socket.txBufSize", Integer.toString(SOCKET_SEND_BUFFER_BYTES));
             });
             factory.addContextCustomizers(context -> {
@@ -174,7 +172,7 @@ public class EdgeConfiguration implements WebMvcConfigurer {
         return new RequestBudget(
                 settings.inFlightBytes(),
                 RequestBudget.heldBy(settings.requestBodyBytes()),
-                Math.max(2, settings.connections() / REQUESTS_PART),
+                settings.requests(),
                 settings.writesPerUser());
     }
 

@@ -103,7 +103,7 @@ public final class RequestBudget {
     }
 
     /**
-     * Runs a wait without counting the request in the meantime; waiting polls have their own limit.
+     * Runs a wait without counting the request in the meantime, and without its buffers; waiting polls have their own limit.
      *
      * @throws KeptlogException TOO_MANY_REQUESTS after the wait, when the user now has too many other requests in progress
      */
@@ -111,7 +111,7 @@ public final class RequestBudget {
         boolean allowed;
         leave(userId);
         try {
-            wait.run();
+            HttpProtocol.whileWaiting(wait);
         } finally {
             allowed = enter(userId);
         }

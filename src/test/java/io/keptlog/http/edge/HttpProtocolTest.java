@@ -52,6 +52,7 @@ class HttpProtocolTest {
         var protocol = new HttpProtocol();
         protocol.maxConnectionsPerAddress(MAX, PROXY::equals);
         connector = new Connector(protocol);
+        protocol.serve(connector, Long.MAX_VALUE);
         connector.setPort(0);
         connector.setProperty("address", "0.0.0.0");
         tomcat.setBaseDir(directory.toString());
@@ -100,6 +101,35 @@ class HttpProtocolTest {
         sockets.getFirst().close();
         await().atMost(Duration.ofSeconds(20))
                 .untilAsserted(() -> assertThat(isServed(connect("127.0.0.1"))).isTrue());
+    }
+
+    @Test
+    void whenMemoryIsShortConnectionsWithHalfAHeadMakeRoom() throws Exception {
+        ((HttpProtocol) connector.getProtocolHandler()).serve(connector, ConnectionMemory.BUSY_BYTES);
+        Socket half = connect("127.0.0.2");
+        half.getOutputStream().write((HEAD + "GET / HT").getBytes(StandardCharsets.US_ASCII));
+        assertThat(status(half)).isEqualTo("404");
+        for (int i = 0; i < MAX; i++) {
+            Socket other = connect("127.0.0.1");
+            other.getOutputStream().write(HEAD.getBytes(StandardCharsets.US_ASCII));
+            assertThat(status(other)).isEqualTo("404");
+        }
+        // Ends only because the server has closed it.
+        assertThat(half.getInputStream().readAllBytes()).isNotEmpty();
+    }
+
+    @Test
+    void aRequestThatGetsNoMemoryIsToldToComeBack() throws Exception {
+        ((HttpProtocol) connector.getProtocolHandler()).serve(connector, 0);
+        Socket socket = connect("127.0.0.1");
+        socket.getOutputStream().write(HEAD.getBytes(StandardCharsets.US_ASCII));
+        assertThat(status(socket)).isEqualTo("503");
+        assertThat(new String(socket.getInputStream().readAllBytes(), StandardCharsets.US_ASCII))
+                .contains("Retry-After: 1", "server_busy");
+    }
+
+    private static String status(Socket socket) throws IOException {
+        return new String(socket.getInputStream().readNBytes(12), StandardCharsets.US_ASCII).substring(9);
     }
 
     @Test
@@ -156,6 +186,7 @@ class HttpProtocolTest {
     @Test
     void withTlsTheHandshakeAndTheHeadHaveTheSameTime() throws Exception {
         var tls = new Connector(new HttpProtocol());
+        ((HttpProtocol) tls.getProtocolHandler()).serve(tls, Long.MAX_VALUE);
         tls.setPort(0);
         tls.setProperty("SSLEnabled", "true");
         tls.addSslHostConfig(certificate(directory.resolve("key.p12")));
