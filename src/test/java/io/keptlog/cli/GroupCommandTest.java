@@ -9,6 +9,8 @@ import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.WorkGroup;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -66,6 +68,34 @@ class GroupCommandTest {
                         .path("open_claims")
                         .asInt())
                 .isOne();
+    }
+
+    @Test
+    void listsRetriesAndSkipsJobsByTheirState() {
+        group.fill("a%1B", "b", "c", "d");
+        IntStream.range(0, 4).forEach(job -> group.rejectNext());
+        root.send("POST", group.topic() + "/events?key=later&deliver_after=1h", "x")
+                .expect(201);
+        group.claim("").expect(204);
+
+        assertThat(done("show", "")).contains("Jobs: 1 scheduled, 4 dead.");
+        assertThat(done("jobs", "--state dead --reason customer"))
+                .containsPattern("0/0 +dead +a\\\\x1b +1 +- +no such customer")
+                .hasLineCount(5);
+        assertThat(run("jobs", "--limit 2").err()).contains("Raise --limit");
+        assertThat(Output.JSON.readTree(done("jobs", "--key later -o json")).findValuesAsString("state"))
+                .containsExactly("scheduled");
+        for (String misuse :
+                List.of("", "0/1 0/2", "--key b", "0/1 --state dead", "--state dead", "--state dead --yes --key=")) {
+            assertThat(run("skip", misuse).exitCode()).as(misuse).isEqualTo(2);
+        }
+        assertThat(done("skip", "--state dead --dry-run")).isEqualTo("Would skip 4 jobs.\n");
+        assertThat(done("skip", "0/4 --yes -o json")).isEqualTo("{\"skipped\":\"0/4\"}\n");
+        assertThat(done("skip", "--state dead --key b --yes")).isEqualTo("1 job skipped.\n");
+        assertThat(run("skip", "0/1 0/2 --yes").err()).contains("the other messages are");
+        assertThat(done("retry", "--state dead -o json")).isEqualTo("{\"count\":2}\n");
+        group.get().has("/dead", 0).has("/scheduled", 0).has("/lag_messages", 2);
+        assertThat(WorkGroup.offsets(group.claim("max_messages=10"))).containsExactly(0L, 3L);
     }
 
     @Test

@@ -147,6 +147,9 @@ class WorkCommandTest {
             group.get().has("/dead_letters", 0).has("/open_claims", 0);
         }
 
+        assertThat(root.get(group.path() + "/jobs?state=retrying").text("/jobs/0/reason"))
+                .startsWith("exit code 12");
+        group.post("/jobs/retry", "{'state': 'retrying'}").expect(200);
         assertThat(group.claim("wait=60s").at("/events/0/delivery_count").asInt())
                 .isOne();
     }
@@ -353,6 +356,17 @@ class WorkCommandTest {
                 // The test is over, or the worker has closed the connection.
             }
         });
+    }
+
+    @Test
+    void untilEmptyWaitsForTheDelayOfItsGroupButNotForAScheduledEvent() {
+        WorkGroup delayed = WorkGroup.create(root, topic, "'delay': '3s'").fill("a");
+        assertThat(work(delayed.name(), "-- true").err()).contains("1 done");
+
+        root.send("POST", topic + "/events?deliver_after=1d", "b").expect(201);
+        CommandRun run = work("plain", "-- true");
+        assertThat(run.exitCode()).as(run.err()).isZero();
+        assertThat(run.err()).contains("1 done");
     }
 
     @Test

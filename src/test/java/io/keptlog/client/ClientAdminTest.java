@@ -1,14 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class ClientAdminTest extends ClientFixture {
@@ -30,6 +37,51 @@ class ClientAdminTest extends ClientFixture {
         admin.deleteTopic(stream, "a b?");
         assertThat(admin.topics(stream)).containsExactly(TOPIC);
         assertThat(admin.topic("no-" + stream, TOPIC)).isEmpty();
+    }
+
+    @Test
+    void listsScheduledJobsPageByPageAndCancelsOrHastensThem() {
+        Admin admin = client.admin();
+        admin.createGroup(stream, TOPIC, "mail", Map.of());
+        Instant friday = Instant.now().plus(Duration.ofDays(3)).truncatedTo(ChronoUnit.MILLIS);
+        store(IntStream.range(0, 250)
+                .mapToObj(i -> Message.text("m" + i).withKey("order & " + i).withDeliverAt(friday))
+                .toList());
+        JobFilter scheduled = JobFilter.in(Job.State.SCHEDULED);
+
+        assertThat(admin.skipJobs(stream, TOPIC, "mail", scheduled.withKey("order & 7")))
+                .isOne();
+        assertThat(admin.skipJobs(stream, TOPIC, "mail", JobFilter.at(0, 8))).isOne();
+        assertThat(admin.skipJobs(stream, TOPIC, "mail", JobFilter.at(0, 8))).isZero();
+        assertThat(admin.jobs(stream, TOPIC, "mail", scheduled))
+                .hasSize(248)
+                .allMatch(job ->
+                        friday.equals(job.due()) && friday.equals(job.event().deliverAt()))
+                .map(job -> job.event().text())
+                .contains("m249")
+                .doesNotContain("m7", "m8");
+        assertThat(admin.jobs(stream, TOPIC, "mail", scheduled.withKey("order & 9")))
+                .hasSize(1);
+
+        assertThat(admin.retryJobs(stream, TOPIC, "mail", scheduled)).isEqualTo(248);
+        Set<String> sent = ConcurrentHashMap.newKeySet();
+        client.newWorker(stream, TOPIC, "mail").startBatch(events -> sent.addAll(texts(events)));
+        until(() -> sent.size() == 248);
+    }
+
+    @Test
+    void aRetryOfJobsThatKeepDyingEnds() {
+        FaultyProxy.Fault endless = (exchange, body) -> {
+            byte[] reply = (new String(body, UTF_8).contains("dry_run")
+                            ? "{\"count\": 5}"
+                            : "{\"count\": 2, \"more\": true}")
+                    .getBytes(UTF_8);
+            exchange.sendResponseHeaders(200, reply.length);
+            exchange.getResponseBody().write(reply);
+        };
+        proxy.next("/jobs/retry", Collections.nCopies(10, endless).toArray(FaultyProxy.Fault[]::new));
+        assertThat(client.admin().retryJobs(stream, TOPIC, "any", JobFilter.in(Job.State.DEAD)))
+                .isEqualTo(6);
     }
 
     @Test

@@ -6,9 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -327,6 +329,61 @@ class ClientWorkerTest extends ClientFixture {
         });
         until(() -> group().isPaused());
         assertThat(group().pauseReason()).isNotBlank();
+    }
+
+    @Test
+    void eventsWhoseLeaseHasRunOutRunAlone() throws Exception {
+        client.admin().createGroup(stream, TOPIC, GROUP, Map.of("backoff", "1ms"));
+        store("killer", "neighbour");
+        call("POST", "~/consumer-groups/" + GROUP + "/claims?max_messages=2&lease=1s", "");
+        until(() -> !group().json().contains("\"open_claims\":1"));
+        store("a", "b", "c", "d");
+        var running = new ConcurrentLinkedQueue<String>();
+        var company = new ConcurrentLinkedQueue<List<String>>();
+        worker().concurrency(4).start(event -> {
+            running.add(event.text());
+            company.add(List.copyOf(running));
+            // The work, during which another handler could start.
+            var unused = release.await(300, TimeUnit.MILLISECONDS);
+            running.remove(event.text());
+            see(event);
+        });
+        awaitFinished();
+        assertThat(seen).containsExactlyInAnyOrder("killer/2", "neighbour/2", "a/1", "b/1", "c/1", "d/1");
+        assertThat(company)
+                .filteredOn(together -> together.contains("killer") || together.contains("neighbour"))
+                .containsExactlyInAnyOrder(List.of("killer"), List.of("neighbour"));
+    }
+
+    @Test
+    void aRetryNotBeforeSomeTimeKeepsALongerBackOff() {
+        client.admin().createGroup(stream, TOPIC, GROUP, Map.of("backoff", "1h"));
+        store("a");
+        Worker worker = worker().start(event -> {
+            see(event);
+            throw RetryException.notBefore("busy", Duration.ofMinutes(1));
+        });
+        until(() -> seen.size() == 1);
+        worker.close();
+        assertThat(client.admin().jobs(stream, TOPIC, GROUP, JobFilter.in(Job.State.RETRYING)))
+                .singleElement()
+                .satisfies(job -> assertThat(job.reason()).isEqualTo("busy"))
+                .satisfies(job -> assertThat(job.due()).isAfter(Instant.now().plus(Duration.ofMinutes(50))));
+    }
+
+    @Test
+    void aServerThatKnowsNoLeastDelayGetsAPlainOne() {
+        store("a");
+        proxy.next("/release", FaultyProxy.refuse(400, "bad_request", 0));
+        client.admin().createGroup(stream, TOPIC, GROUP, Map.of("backoff", "1h", "lease", "1h"));
+        worker().start(event -> {
+            see(event);
+            if (seen.size() == 1) {
+                throw RetryException.notBefore("busy", Duration.ofMillis(1));
+            }
+        });
+        awaitFinished();
+        assertThat(seen).containsExactly("a/1", "a/2");
     }
 
     /** The first extensions hang for a third of a lease, as those of a stalled partition do. */

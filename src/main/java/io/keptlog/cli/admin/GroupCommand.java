@@ -25,7 +25,8 @@ import tools.jackson.databind.node.ObjectNode;
         name = "group",
         description = "Manages consumer groups, and shows their lag and what holds them up.",
         footer = ServerCommand.EXIT_CODES,
-        synopsisSubcommandLabel = "(list | show | create | update | pause | resume | reset | retry | skip | delete)",
+        synopsisSubcommandLabel =
+                "(list | show | create | update | pause | resume | reset | jobs | retry | skip | delete)",
         subcommands = {
             GroupCommand.ListAll.class,
             GroupCommand.Show.class,
@@ -34,8 +35,9 @@ import tools.jackson.databind.node.ObjectNode;
             GroupCommand.Pause.class,
             GroupCommand.Resume.class,
             GroupCommand.Reset.class,
-            GroupCommand.Retry.class,
-            GroupCommand.Skip.class,
+            JobCommands.Jobs.class,
+            JobCommands.RetryJobs.class,
+            JobCommands.SkipJobs.class,
             GroupCommand.Delete.class
         })
 public final class GroupCommand {
@@ -112,7 +114,7 @@ public final class GroupCommand {
         }
     }
 
-    private abstract static class Subcommand extends ServerCommand {
+    abstract static class Subcommand extends ServerCommand {
         @Mixin
         final TopicName topic = new TopicName();
 
@@ -237,36 +239,6 @@ public final class GroupCommand {
             }
             change(client, "POST", "/reset", Map.of("to", to.replaceFirst(" ago$", "")));
             output.printDone("reset", group, "Reset " + title() + " to " + to + ".");
-        }
-    }
-
-    private abstract static class Unblock extends Subcommand {
-        @Parameters(index = "3", paramLabel = "MESSAGE", description = "PARTITION/OFFSET, as 'group show' lists it.")
-        String message = "";
-
-        void unblock(ServerClient client, String verb) throws IOException, InterruptedException {
-            if (!message.matches("[0-9]+/[0-9]+")) {
-                throw new Misuse("MESSAGE must be PARTITION/OFFSET, such as 0/41.");
-            }
-            change(client, "POST", "/blocked/" + message + "/" + verb, Map.of());
-        }
-    }
-
-    @Command(name = "retry", description = "Hands out a blocked message again.")
-    static final class Retry extends Unblock {
-        @Override
-        protected void run(ServerClient client) throws IOException, InterruptedException {
-            unblock(client, "retry");
-            output.printDone("retried", message, "Message " + message + " will be delivered again.");
-        }
-    }
-
-    @Command(name = "skip", description = "Gives up a blocked message, so that those behind it can go on.")
-    static final class Skip extends Unblock {
-        @Override
-        protected void run(ServerClient client) throws IOException, InterruptedException {
-            unblock(client, "skip");
-            output.printDone("skipped", message, "Skipped message " + message + ".");
         }
     }
 

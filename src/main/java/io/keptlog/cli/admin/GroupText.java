@@ -20,6 +20,7 @@ final class GroupText {
     private static final Table PARTITIONS =
             new Table("PARTITION", "STORED OFFSET", "LAG", "OLDEST", "CLAIMS", "RETRYING", "DEAD LETTERS", "BLOCKED");
     private static final Table BLOCKED = new Table("MESSAGE", "KEY", "DELIVERIES", "REASON");
+    static final Table JOBS = new Table("MESSAGE", "STATE", "KEY", "DELIVERIES", "DUE", "REASON");
     private static final Table KEYS = new Table("MESSAGE", "KEY", "WAITING");
     private static final String NONE = "-";
     private static final int KEY_SHOWN_CHARS = 60;
@@ -34,6 +35,16 @@ final class GroupText {
         row.addAll(counts(one));
         row.add(state(one));
         return row;
+    }
+
+    static List<String> job(JsonNode one) {
+        return List.of(
+                message(one),
+                safe(one.path("state")),
+                key(one),
+                safe(one.path("delivery_count")),
+                safe(one.path("due")),
+                safe(one.path("reason")));
     }
 
     private static List<String> counts(JsonNode one) {
@@ -55,6 +66,10 @@ final class GroupText {
         }
         if (one.path("blocked").asLong(0) > 0) {
             words.add("blocked");
+        }
+        long moved = one.path("dead").asLong(0) - one.path("blocked").asLong(0);
+        if (moved > 0) {
+            words.add(Output.count(moved, "dead letter") + " to decide");
         }
         if (one.path("lost").asLong(0) > 0) {
             words.add("lost " + Output.count(one.path("lost").asLong(), "message"));
@@ -99,6 +114,13 @@ final class GroupText {
             if (one.hasNonNull("hindrance")) {
                 text.add("Partition " + safe(one.path("partition_id")) + ": " + safe(one.path("hindrance")));
             }
+        }
+        String parked = Stream.of("scheduled", "held", "dead")
+                .filter(state -> group.path(state).asLong(0) > 0)
+                .map(state -> safe(group.path(state)) + " " + state)
+                .collect(Collectors.joining(", "));
+        if (!parked.isEmpty()) {
+            text.add("\nJobs: " + parked + ". 'keptlog group jobs' lists them.");
         }
         if (!group.path("blocked_messages").isEmpty()) {
             text.add("\nBlocked messages; decide with 'keptlog group retry' or 'keptlog group skip':")

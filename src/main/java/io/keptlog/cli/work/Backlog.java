@@ -52,8 +52,16 @@ final class Backlog {
             return false;
         }
         long lag = group.path("lag_messages").asLong();
-        boolean quiet =
-                group.path("complete").asBoolean() && group.path("open_claims").asLong() == 0;
+        // Messages that wait for the group's delay are work that is left. Those with a time of their own may be a year
+        // ahead.
+        boolean delayed = !group.at("/options/delay/value").asString("0s").equals("0s")
+                && group.path("scheduled").asLong(0) > 0;
+        if (delayed && group.path("paused").asBoolean()) {
+            throw stuck(lag + group.path("scheduled").asLong(), "it is paused");
+        }
+        boolean quiet = !delayed
+                && group.path("complete").asBoolean()
+                && group.path("open_claims").asLong() == 0;
         if (quiet && lag == 0) {
             return true;
         }

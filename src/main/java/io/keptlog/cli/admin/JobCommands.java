@@ -1,0 +1,278 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cli.admin;
+
+import io.keptlog.cli.client.ServerClient;
+import io.keptlog.cli.terminal.Misuse;
+import io.keptlog.cli.terminal.Output;
+import io.keptlog.client.internal.JobCalls;
+import io.keptlog.client.internal.Retry;
+import io.keptlog.client.internal.ServerRefused;
+import java.io.IOException;
+import java.math.BigInteger;
+import java.net.HttpURLConnection;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+
+/** The subcommands of {@code group} that list, retry and skip what a group has not finished. */
+final class JobCommands {
+    /** The most jobs in a page, and in a request that names them. */
+    private static final int REQUEST_JOBS_MAX = 1_000;
+
+    private static final Duration RETRY_FOR = Duration.ofSeconds(30);
+
+    private JobCommands() {}
+
+    enum State {
+        running,
+        retrying,
+        scheduled,
+        held,
+        dead
+    }
+
+    static final class Filter {
+        @Option(
+                names = "--state",
+                paramLabel = "STATE",
+                description = "The jobs in this state: running, retrying, scheduled, held or dead.")
+        private @Nullable State state;
+
+        @Option(names = "--key", paramLabel = "KEY", description = "Only those with this key.")
+        private @Nullable String key;
+
+        @Option(names = "--reason", paramLabel = "TEXT", description = "Only those whose reason contains this text.")
+        private @Nullable String reason;
+
+        Map<String, Object> members() throws Misuse {
+            Map<String, Object> members = new HashMap<>();
+            put(members, "state", state == null ? null : state.name());
+            put(members, "key", key);
+            put(members, "reason", reason);
+            return members;
+        }
+
+        private static void put(Map<String, Object> members, String name, @Nullable String value) throws Misuse {
+            if (value == null) {
+                return;
+            }
+            // An unset variable of a script must not choose all jobs.
+            if (value.isEmpty()) {
+                throw new Misuse("--" + name + " must not be empty.");
+            }
+            if (value.contains("\uFFFD")) {
+                throw new Misuse("--" + name + " is not text in this locale. Set LC_ALL=C.UTF-8.");
+            }
+            members.put(name, value);
+        }
+    }
+
+    @Command(
+            name = "jobs",
+            description = "Lists the jobs that run, wait or are dead letters. With -o json, also their payloads.",
+            footer = "Example: keptlog group jobs shop orders billing --state dead --reason timeout")
+    static final class Jobs extends GroupCommand.Subcommand {
+        @Mixin
+        private final Filter filter = new Filter();
+
+        @Option(names = "--limit", paramLabel = "N", description = "The most jobs to list. Default: 100.")
+        private int limit = 100;
+
+        @Override
+        protected void run(ServerClient client) throws IOException {
+            if (limit < 1) {
+                throw new Misuse("--limit must be at least 1.");
+            }
+            Map<String, Object> query = filter.members();
+            ArrayNode jobs = Output.JSON.createArrayNode();
+            boolean more = true;
+            while (more && jobs.size() < limit) {
+                query.put("limit", Math.min(REQUEST_JOBS_MAX, limit - jobs.size()));
+                JsonNode page = client.get(JobCalls.page(path(), query));
+                for (JsonNode job : page.path("jobs")) {
+                    // A table shows no payloads, and they may be large.
+                    jobs.add(output.isJson() ? job : job.asObject().without(List.of("data", "text", "base64")));
+                }
+                more = page.hasNonNull("cursor");
+                query.put("cursor", page.path("cursor").asString(""));
+            }
+            output.print(jobs, GroupText.JOBS, GroupText::job);
+            if (more) {
+                Output.warn("there may be more jobs. Raise --limit to see them.");
+            }
+        }
+    }
+
+    private abstract static class Decision extends GroupCommand.Subcommand {
+        @Parameters(index = "3..*", paramLabel = "MESSAGE", description = "PARTITION/OFFSET, as 'group jobs' lists it.")
+        List<String> messages = List.of();
+
+        @Mixin
+        final Filter filter = new Filter();
+
+        @Option(names = "--dry-run", description = "Only count the jobs.")
+        boolean dryRun;
+
+        private final String verb;
+        private final String done;
+
+        Decision(String verb, String done) {
+            this.verb = verb;
+            this.done = done;
+        }
+
+        /** What to print after one message that was named. */
+        abstract String ofOne(String message);
+
+        /** Whether the command may change more than one blocked message. */
+        boolean isConfirmed() {
+            return true;
+        }
+
+        @Override
+        protected void run(ServerClient client) throws IOException, InterruptedException {
+            Map<String, Object> choice = choice();
+            if (messages.size() != 1 && !dryRun && !isConfirmed()) {
+                throw new Misuse(
+                        "Nothing was changed. Add --yes to " + verb + " these jobs, or --dry-run to count them.");
+            }
+            requireUnambiguous(client);
+            JobCalls.Post post = body ->
+                    Retry.run(Retry.within(RETRY_FOR), isRetry -> client.json("POST", path() + "/jobs/" + verb, body));
+            if (dryRun) {
+                long count = JobCalls.count(choice, post);
+                output.print(Map.of("count", count), "Would " + verb + " " + Output.count(count, "job") + ".");
+            } else if (messages.size() == 1) {
+                decideOne(client, choice, post);
+            } else {
+                decideAll(choice, post);
+            }
+        }
+
+        private Map<String, Object> choice() throws Misuse {
+            Map<String, Object> members = filter.members();
+            if (messages.isEmpty() ? !members.containsKey("state") : !members.isEmpty()) {
+                throw new Misuse("Either name messages as PARTITION/OFFSET, or choose jobs with --state and, if you"
+                        + " like, --key and --reason.");
+            }
+            if (messages.size() > REQUEST_JOBS_MAX) {
+                throw new Misuse("Name at most " + REQUEST_JOBS_MAX + " messages, or choose jobs with --state.");
+            }
+            if (!messages.stream().allMatch(one -> one.matches("[0-9]+/[0-9]+"))) {
+                throw new Misuse("MESSAGE must be PARTITION/OFFSET, such as 0/41.");
+            }
+            return messages.isEmpty()
+                    ? members
+                    : Map.of("jobs", messages.stream().map(Decision::place).toList());
+        }
+
+        private static Map<String, BigInteger> place(String message) {
+            int slash = message.indexOf('/');
+            return Map.of(
+                    "partition_id",
+                    new BigInteger(message.substring(0, slash)),
+                    "offset",
+                    new BigInteger(message.substring(slash + 1)));
+        }
+
+        /** Every server has the route for a blocked message, and it explains a message that is no job. */
+        private void decideOne(ServerClient client, Map<String, Object> choice, JobCalls.Post post)
+                throws IOException, InterruptedException {
+            String message = messages.getFirst();
+            try {
+                client.json("POST", path() + "/blocked/" + message + "/" + verb, Map.of());
+            } catch (ServerRefused notBlocked) {
+                if (notBlocked.status() >= HttpURLConnection.HTTP_INTERNAL_ERROR) {
+                    throw notBlocked;
+                }
+                if (!isConfirmed() && !output.isJson()) {
+                    System.err.println("To " + verb + " a job that is not blocked, add --yes.");
+                }
+                if (!isConfirmed() || !decidedAsJob(choice, post)) {
+                    throw notBlocked;
+                }
+            }
+            output.printDone(done, message, ofOne(message));
+        }
+
+        private static boolean decidedAsJob(Map<String, Object> choice, JobCalls.Post post)
+                throws IOException, InterruptedException {
+            try {
+                return post.send(choice).path("count").asLong(0) > 0;
+            } catch (ServerRefused e) {
+                if (e.isTransient()) {
+                    throw e;
+                }
+                // The first refusal says why.
+                return false;
+            }
+        }
+
+        private void decideAll(Map<String, Object> choice, JobCalls.Post post)
+                throws IOException, InterruptedException {
+            var count = new AtomicLong();
+            try {
+                JobCalls.changeAll(choice, post, count::addAndGet);
+            } catch (IOException e) {
+                if (count.get() > 0) {
+                    Output.warn("at least " + Output.count(count.get(), "job") + " were " + done
+                            + " before this error. Repeat the command for the rest.");
+                }
+                throw e;
+            }
+            output.print(Map.of("count", count.get()), Output.count(count.get(), "job") + " " + done + ".");
+            if (count.get() < messages.size()) {
+                Output.warn("the other messages are running, finished, or not jobs that can be " + done + ".");
+            }
+        }
+    }
+
+    @Command(
+            name = "retry",
+            description = "Hands out dead letters again, or waiting jobs now. Only this group gets them.",
+            footer = "Example: keptlog group retry shop orders billing --state dead")
+    static final class RetryJobs extends Decision {
+        RetryJobs() {
+            super("retry", "retried");
+        }
+
+        @Override
+        String ofOne(String message) {
+            return "Message " + message + " will be delivered again.";
+        }
+    }
+
+    @Command(
+            name = "skip",
+            description = "Finishes jobs without running them: gives up dead letters, or cancels scheduled jobs.",
+            footer = "Example: keptlog group skip shop reminders mail --state scheduled --key order-7 --yes")
+    static final class SkipJobs extends Decision {
+        @Option(
+                names = "--yes",
+                description = "Confirm that the jobs are never run. One blocked message needs no confirmation.")
+        private boolean sure;
+
+        SkipJobs() {
+            super("skip", "skipped");
+        }
+
+        @Override
+        boolean isConfirmed() {
+            return sure;
+        }
+
+        @Override
+        String ofOne(String message) {
+            return "Skipped message " + message + ".";
+        }
+    }
+}
