@@ -145,6 +145,20 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }} has dead letters that block: {{ $value }}"
           description: "GET of the group lists them, and says why if they cannot be moved to its dead letter topic. Retry or skip each (docs/claims.md, Dead letters)."
+      - alert: KeptlogGroupHasDeadLetters
+        expr: sum by (job, stream, topic, group) (keptlog_group_dead_messages - keptlog_group_blocked_messages) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }} has moved dead letters that nobody has retried or skipped: {{ $value }}"
+          description: "keptlog group jobs lists them with their reasons. Remove the cause, then retry or skip them before retention deletes their copies (docs/claims.md, Dead letters)."
+      - alert: KeptlogGroupHindered
+        expr: max by (job, stream, topic, group) (keptlog_group_hindered) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }} is at a limit, or cannot move its dead letters"
+          description: "The hindrance in GET of the group says which, and which group has the most memory. Retry or skip that group's jobs, or give the server a larger heap (docs/claims.md, Limits)."
       - alert: KeptlogConsumerHoldsBackRetention
         expr: max by (job, stream, topic, group, consumer) (keptlog_consumer_holds_back_retention) == 1
         for: 15m

@@ -152,6 +152,25 @@ tests:
       - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples: [{labels: '{alertname="KeptlogGroupBlocked", group="billing"}', value: 1}]
+  - name: KeptlogGroupHasDeadLetters
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_group_dead_messages{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing"}', values: '0x20 52x40'}
+      - {series: 'keptlog_group_blocked_messages{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing"}', values: '0x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogGroupHasDeadLetters", group="billing"}', value: 1}]
+  - name: KeptlogGroupHindered
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_group_hindered{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing"}', values: '0x10 1x2 0x6 1x40'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogGroupHindered", group="billing"}', value: 1}]
   - name: KeptlogConsumerHoldsBackRetention
     interval: 1m
     input_series:

@@ -8,6 +8,10 @@ public record Usage(List<Topic> topics, List<Consumer> consumers) {
     /** @param appended messages since the previous count */
     public record Topic(String stream, String topic, long sizeBytes, long messages, long appended) {}
 
-    /** @param name of the group or the consumer, or else the consumer's number */
-    public record Consumer(String stream, String topic, String name, boolean group, boolean paused, Lag lag) {}
+    /**
+     * @param name of the group or the consumer, or else the consumer's number
+     * @param done jobs since the previous count, like {@code failed}
+     */
+    public record Consumer(
+            String stream, String topic, String name, boolean group, boolean paused, Lag lag, long done, long failed) {}
 }

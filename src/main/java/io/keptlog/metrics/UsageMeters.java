@@ -27,8 +27,7 @@ public final class UsageMeters {
                     .and("group", one.group() ? one.name() : "", "consumer", one.group() ? "" : one.name()),
             this::ofConsumer);
 
-    private final Family<Usage.Consumer> groups =
-            new Family<>(one -> tags(one.stream(), one.topic()).and("group", one.name()), this::ofGroup);
+    private final Family<Usage.Consumer> groups = new Family<>(UsageMeters::groupTags, this::ofGroup);
     private final Family<Disk> disk = new Family<>(one -> Tags.empty(), this::ofDisk);
 
     private record Disk(long freeBytes, long sizeBytes) {}
@@ -41,7 +40,13 @@ public final class UsageMeters {
         topics.show(usage.topics());
         usage.topics().forEach(one -> appended(tags(one.stream(), one.topic())).increment((double) one.appended()));
         consumers.show(usage.consumers());
-        groups.show(usage.consumers().stream().filter(Usage.Consumer::group).toList());
+        List<Usage.Consumer> ofGroups =
+                usage.consumers().stream().filter(Usage.Consumer::group).toList();
+        groups.show(ofGroups);
+        for (Usage.Consumer group : ofGroups) {
+            done(groupTags(group)).increment((double) group.done());
+            failed(groupTags(group)).increment((double) group.failed());
+        }
     }
 
     public void showDisk(long freeBytes, long sizeBytes) {
@@ -55,6 +60,24 @@ public final class UsageMeters {
     private Counter appended(Tags tags) {
         return Counter.builder("keptlog.topic.appended.messages")
                 .description("Messages appended to a topic")
+                .tags(tags)
+                .register(registry);
+    }
+
+    private static Tags groupTags(Usage.Consumer group) {
+        return tags(group.stream(), group.topic()).and("group", group.name());
+    }
+
+    private Counter done(Tags tags) {
+        return Counter.builder("keptlog.group.done.messages")
+                .description("Messages that a group has acknowledged")
+                .tags(tags)
+                .register(registry);
+    }
+
+    private Counter failed(Tags tags) {
+        return Counter.builder("keptlog.group.failed.messages")
+                .description("Deliveries that ended in a retry, a dead letter or an expired lease")
                 .tags(tags)
                 .register(registry);
     }
@@ -134,7 +157,37 @@ public final class UsageMeters {
                         "Dead letters since the group was last reset",
                         tags,
                         value,
-                        one -> one.lag().deadLetters()));
+                        one -> one.lag().deadLetters()),
+                gauge(
+                        "keptlog.group.scheduled.messages",
+                        null,
+                        "Jobs that have never been due",
+                        tags,
+                        value,
+                        one -> one.lag().jobs().scheduled()),
+                gauge(
+                        "keptlog.group.held.messages",
+                        null,
+                        "Jobs behind an earlier one of their key that is dead or retrying",
+                        tags,
+                        value,
+                        one -> one.lag().jobs().held()),
+                gauge(
+                        "keptlog.group.dead.messages",
+                        null,
+                        "Dead letters that nobody has retried or skipped",
+                        tags,
+                        value,
+                        one -> one.lag().jobs().dead()),
+                gauge(
+                        "keptlog.group.hindered",
+                        null,
+                        "1 while a limit or a failure keeps a group from getting on",
+                        tags,
+                        value,
+                        one -> one.lag().jobs().hinderedPartitions() > 0 ? 1 : 0),
+                done(tags),
+                failed(tags));
     }
 
     private List<Meter> ofDisk(Tags tags, AtomicReference<Disk> value) {

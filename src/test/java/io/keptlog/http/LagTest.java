@@ -113,6 +113,9 @@ class LagTest {
                         "keptlog_consumer_lag_messages{consumer=\"\"," + ofGroup + "5.0",
                         "keptlog_group_paused{" + ofGroup + "1.0",
                         "keptlog_group_blocked_messages{" + ofGroup + "1.0",
+                        "keptlog_group_dead_messages{" + ofGroup + "1.0",
+                        "keptlog_group_failed_messages_total{" + ofGroup + "1.0",
+                        "keptlog_group_done_messages_total{" + ofGroup + "0.0",
                         "keptlog_topic_messages{" + names + "5.0",
                         "keptlog_topic_appended_messages_total{" + names + "5.0"));
     }

@@ -4,6 +4,7 @@ package io.keptlog.service.status;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Lag;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.Usage;
 import io.keptlog.domain.catalog.StreamEntry;
@@ -55,6 +56,8 @@ public final class UsageSurvey {
     private final InstantSource clock;
     /** By incarnation: a consumer lags here also if all its offsets are with other brokers. */
     private final Map<Long, List<ConsumerKey>> consumersElsewhere = new HashMap<>();
+
+    private final JobTotals totals = new JobTotals();
 
     private int turn;
     /** By incarnation, as of the previous round. */
@@ -117,6 +120,7 @@ public final class UsageSurvey {
                 .toList();
         var usage = new Usage(topics, consumers(shares));
         endOffsets = ends;
+        totals.endRound();
         // Not beyond now, where a clock that was ahead has left it.
         newSinceMicros = Math.clamp(newSinceMicros, beganMicros - CREATION_MAX_MICROS, beganMicros);
         return usage;
@@ -174,13 +178,19 @@ public final class UsageSurvey {
                 .limit(CONSUMERS_MAX)
                 .map(one -> {
                     GroupEntry group = group(one.share.topic, one.consumer);
+                    Lag lag = LagService.total(one.share.topic, one.consumer, one.views, deadline);
+                    JobTotals.Gain gain = group == null
+                            ? JobTotals.Gain.NONE
+                            : totals.since(group, one.share.own, lag, group.createdAtMicros() >= newSinceMicros);
                     return new Usage.Consumer(
                             one.share.stream,
                             one.share.topic.name(),
                             group == null ? one.consumer.label() : group.name(),
                             group != null,
                             group != null && group.options().paused(),
-                            LagService.total(one.share.topic, one.consumer, one.views, deadline));
+                            lag,
+                            gain.done(),
+                            gain.failed());
                 })
                 .toList();
     }
