@@ -18,6 +18,7 @@ import {settingsPage} from './pages/settings.js';
 import {messagesPage} from './pages/messages.js';
 import {producePage} from './pages/produce.js';
 import {consumersPage} from './pages/consumers.js';
+import {inboxesPage} from './pages/inboxes.js';
 import {groupsPage} from './pages/groups.js';
 import {groupPage} from './pages/group.js';
 import {replicationPage} from './pages/replication.js';
@@ -35,6 +36,7 @@ const ROUTES = [
   ['streams/:stream/topics/:topic', messagesPage],
   ['streams/:stream/topics/:topic/produce', producePage],
   ['streams/:stream/topics/:topic/consumers', consumersPage],
+  ['streams/:stream/topics/:topic/inboxes', inboxesPage],
   ['streams/:stream/topics/:topic/durability', durabilityPage],
   ['streams/:stream/topics/:topic/settings', settingsPage],
   ['streams/:stream/topics/:topic/replication', replicationPage],

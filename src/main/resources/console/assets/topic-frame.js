@@ -10,6 +10,7 @@ import {POLICIES} from './words.js';
 const TABS = [
   ['', 'Messages'],
   ['/produce', 'Produce', 'send_messages'],
+  ['/inboxes', 'Inboxes', 'manage_topics'],
   ['/consumers', 'Consumers'],
   ['/durability', 'Durability'],
   ['/settings', 'Settings'],

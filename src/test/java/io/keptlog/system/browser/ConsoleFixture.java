@@ -93,6 +93,7 @@ abstract class ConsoleFixture {
                 topic.replaceAll("/topics.*", ""),
                 topic,
                 topic + "/produce",
+                topic + "/inboxes",
                 topic + "/consumers",
                 topic + "/durability",
                 topic + "/settings",
