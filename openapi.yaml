@@ -3167,7 +3167,7 @@ paths:
     post:
       description: "Needs manage_topic. Whoever has the URL can POST events to this\
         \ topic, with your permissions and without credentials. The URL is shown only\
-        \ in this reply. A name that is taken gets 409."
+        \ in this reply."
       operationId: createInbox
       parameters:
       - example: orders
@@ -3207,6 +3207,13 @@ paths:
           $ref: "#/components/responses/Refused406"
         "408":
           $ref: "#/components/responses/Refused408"
+        "409":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Error"
+          description: "inbox_name_already_exists: the topic has an inbox with this\
+            \ name."
         "413":
           $ref: "#/components/responses/Refused413"
         "415":

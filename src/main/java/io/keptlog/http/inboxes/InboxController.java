@@ -24,7 +24,9 @@ import io.keptlog.service.inboxes.InboxService.Inbox;
 import io.keptlog.service.users.UserService;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.Parameter;
+import io.swagger.v3.oas.annotations.media.Content;
 import io.swagger.v3.oas.annotations.media.Schema;
+import io.swagger.v3.oas.annotations.responses.ApiResponse;
 import io.swagger.v3.oas.annotations.tags.Tag;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.validation.Valid;
@@ -80,7 +82,14 @@ public class InboxController {
             summary = "Create an inbox",
             description =
                     "Needs manage_topic. Whoever has the URL can POST events to this topic, with your permissions and"
-                            + " without credentials. The URL is shown only in this reply. A name that is taken gets 409.")
+                            + " without credentials. The URL is shown only in this reply.",
+            responses = {
+                @ApiResponse(responseCode = "200", description = "OK", useReturnTypeSchema = true),
+                @ApiResponse(
+                        responseCode = "409",
+                        description = "inbox_name_already_exists: the topic has an inbox with this name.",
+                        content = @Content(mediaType = "application/json", schema = @Schema(ref = "Error")))
+            })
     @PostMapping
     InboxInfo createInbox(HttpServletRequest http, @Valid @RequestBody CreateInbox request) {
         Topic at = resources.topic(http, AccessControl::manageTopic);
