@@ -7,6 +7,7 @@ import com.google.common.hash.HashFunction;
 import com.google.common.hash.Hashing;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Limits;
 import io.keptlog.domain.Secrets;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.catalog.UserEntry.TokenEntry;
@@ -144,8 +145,12 @@ public final class ReadLinks {
     }
 
     private UserEntry creator(Link link) {
-        if (Micros.now(clock) >= link.expiryAtMicros()) {
+        long leftMicros = link.expiryAtMicros() - Micros.now(clock);
+        if (leftMicros <= 0) {
             throw ended("This read link has expired.");
+        }
+        if (leftMicros > TimeUnit.MICROSECONDS.convert(EXPIRY_MAX.plusSeconds(Limits.CLOCKS_APART_MAX_SECONDS))) {
+            throw ended("This read link would last longer than a day, so a server's clock is or was wrong.");
         }
         authenticator.requireCompleteCatalog();
         UserEntry user = activeUser(link.userId());

@@ -2,6 +2,7 @@
 package io.keptlog.service.inboxes;
 
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Limits;
 import io.keptlog.domain.Secrets;
 import io.keptlog.domain.catalog.CatalogChange.InboxesCalled;
 import io.keptlog.domain.catalog.CatalogState;
@@ -53,7 +54,7 @@ public final class InboxActivity {
     public void called(Inbox inbox, @Nullable KeptlogException error) {
         long now = Micros.now(clock);
         Refusal refusal = error == null ? null : new Refusal(now, error.code().code(), shortened(error.reason()));
-        recent.merge(Key.of(inbox), new Activity(now, refusal), Activity::and);
+        recent.merge(Key.of(inbox), new Activity(now, refusal), (before, next) -> merged(before, next, now));
     }
 
     /** Ends between two characters, because half of a surrogate pair cannot be stored. */
@@ -65,7 +66,14 @@ public final class InboxActivity {
     }
 
     public Activity of(Inbox inbox) {
-        return inbox.entry().activity().and(recent.getOrDefault(Key.of(inbox), Activity.NONE));
+        Activity own = recent.get(Key.of(inbox));
+        return own == null ? inbox.entry().activity() : merged(inbox.entry().activity(), own, Micros.now(clock));
+    }
+
+    /** Times from a clock that was far ahead would hide all later calls and refusals, so they are dropped. */
+    private static Activity merged(Activity before, Activity next, long nowMicros) {
+        long aheadMicros = before.calledAtMicros() - nowMicros;
+        return aheadMicros > TimeUnit.SECONDS.toMicros(Limits.CLOCKS_APART_MAX_SECONDS) ? next : before.and(next);
     }
 
     /**
@@ -85,12 +93,12 @@ public final class InboxActivity {
             }
         });
         if (!due.isEmpty()) {
-            catalog.change(state -> change(state, due));
+            catalog.change(state -> change(state, due, now));
             due.forEach(recent::remove);
         }
     }
 
-    private static InboxesCalled change(CatalogState state, Map<Key, Activity> due) {
+    private static InboxesCalled change(CatalogState state, Map<Key, Activity> due, long nowMicros) {
         List<InboxesCalled.Called> called = new ArrayList<>();
         due.forEach((key, activity) -> {
             Inbox inbox = key.in(state);
@@ -99,7 +107,7 @@ public final class InboxActivity {
                         key.streamId(),
                         key.topicId(),
                         inbox.entry().name(),
-                        inbox.entry().activity().and(activity)));
+                        merged(inbox.entry().activity(), activity, nowMicros)));
             }
         });
         return new InboxesCalled(called);

@@ -65,6 +65,18 @@ class InboxActivityTest {
     }
 
     @Test
+    void aClockThatWasAheadHidesNoLaterRefusal() {
+        server.passes(Duration.ofDays(365));
+        here.called(create(), new KeptlogException(ErrorCode.BAD_REQUEST, "Earlier."));
+        here.store();
+        server.passes(Duration.ofDays(-365));
+        here.called(current(), new KeptlogException(ErrorCode.BAD_REQUEST, "Later."));
+        here.store();
+        assertThat(there.of(current()).calledAtMicros()).isEqualTo(Micros.now(server.clock));
+        assertThat(there.of(current()).refusal().reason()).isEqualTo("Later.");
+    }
+
+    @Test
     void aNewInboxDoesNotInheritTheCallsOfItsName() {
         here.called(create(), null);
         inboxes.delete(id(0), id(0), "hook");
