@@ -5,9 +5,10 @@
   checks/starter.py            installs the server's jar and the libraries into the local Maven repository, with their tests, and then:
   checks/starter.py project    builds and tests a copy of examples/spring outside the checkout, and runs it twice
 
-While orders flow, one run kills its server with SIGKILL and starts it again; the other kills a broker of a cluster. Each order must be
-accepted, stored exactly once and in the order of its customer, and shipped.
-Build the jar before: mvn -DskipTests package. Needs Python 3.9 and about 3 GB of memory. After a failure, the logs stay in the directory it names.
+The service keeps its orders in PostgreSQL. While they flow, one run kills the server, and the service between its commits and their sends; the other
+kills a broker of a cluster. Each committed order must be stored exactly once and charged, no other may be, and only unpaid ones may keep a reminder.
+Build the jar before: mvn -DskipTests package. Needs Python 3.10, PostgreSQL's programs and about 3 GB of memory.
+After a failure, the logs stay in the directory it names.
 """
 import base64
 import contextlib
@@ -20,9 +21,9 @@ import socket
 import subprocess
 import sys
 import tempfile
-import threading
 import time
 import urllib.error
+import urllib.parse
 import urllib.request
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -32,8 +33,7 @@ from typing import Any
 TOP = Path(__file__).resolve().parent.parent
 JAR = TOP / "target/keptlog.jar"
 WAIT_SECONDS = 300
-CUSTOMERS = 16
-UNANSWERED_MAX = 100
+ROUND = 42
 QUICK = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
 USER, PASSWORD = "root", "starter-check"
 CLEAN = {name: value for name, value in os.environ.items() if not name.startswith(("KEPTLOG_", "IGGY_"))}
@@ -57,11 +57,11 @@ def maven(directory: Path, *arguments: str) -> None:
 class Program(contextlib.AbstractContextManager["Program"]):
     """A process with its output in a file."""
 
-    def __init__(self, command: list[str], log: Path, variables: dict[str, str]) -> None:
+    def __init__(self, command: list[str], log: Path, variables: dict[str, str], user: str | None = None) -> None:
         self.log = log
         with log.open("wb") as output:
             self.process = subprocess.Popen(command, cwd=log.parent, env=CLEAN | variables, stdin=subprocess.PIPE, stdout=output,
-                                            stderr=subprocess.STDOUT, bufsize=0, start_new_session=True)
+                                            stderr=subprocess.STDOUT, bufsize=0, start_new_session=True, user=user)
 
     def find(self, pattern: str) -> list[Any]:
         return re.findall(pattern, self.log.read_text(errors="replace"), re.MULTILINE)
@@ -71,7 +71,7 @@ class Program(contextlib.AbstractContextManager["Program"]):
         while not condition():
             require(self.process.poll() is None and time.monotonic() < end,
                     f"Waited in vain for {what}. The end of {self.log}:\n{self.log.read_text(errors='replace')[-4_000:]}")
-            time.sleep(0.1)
+            time.sleep(0.25)
 
     def kill(self) -> None:
         """Also kills its children."""
@@ -109,122 +109,181 @@ def get(url: str) -> Any:
             time.sleep(0.2)
 
 
-def stored(url: str) -> list[dict[str, str]]:
-    orders: list[dict[str, str]] = []
+def stored(url: str) -> list[tuple[str, int]]:
+    """The type and the order of each event."""
+    events: list[tuple[str, int]] = []
     cursor = ""
     while True:
         page = get(f"{url}/streams/shop/topics/customer-orders/events?limit=1000{cursor}")
         require(not page["gaps"], f"The topic has gaps: {page['gaps']}")
         if not page["events"]:
-            return orders
-        orders += [event["data"] for event in page["events"]]
+            return events
+        events += [(event["headers"]["keptlog-type"], event["data"]["id"]) for event in page["events"]]
         cursor = "&cursor=" + page["cursor"]
 
 
-class Shop:
-    """The order service. The items of each order are its number."""
+def reminders(url: str) -> set[int]:
+    """The orders that have a scheduled reminder."""
+    orders: set[int] = set()
+    cursor = ""
+    while True:
+        page = get(f"{url}/streams/shop/topics/reminders/consumer-groups/mail/jobs?state=scheduled&limit=100{cursor}")
+        orders |= {int(job["key"]) for job in page["jobs"]}
+        if not page.get("cursor"):
+            return orders
+        cursor = "&cursor=" + urllib.parse.quote(page["cursor"])
 
-    def __init__(self, service: Program) -> None:
-        self.service = service
+
+class Database:
+    def __init__(self, programs: Path, port: int, name: str) -> None:
+        self.programs, self.port, self.name = programs, port, name
+
+    def sql(self, statement: str) -> list[int]:
+        command = [str(self.programs / "psql"), "-XqAt", f"postgresql://shop@127.0.0.1:{self.port}/{self.name}", "-c", statement]
+        return [int(row) for row in subprocess.run(command, text=True, stdout=subprocess.PIPE, timeout=WAIT_SECONDS, check=True).stdout.split()]
+
+    def create(self, name: str) -> "Database":
+        self.sql(f"create database {name}")
+        return Database(self.programs, self.port, name)
+
+    def unsent(self) -> int:
+        return self.sql("select count(*) from event_publication where completion_date is null")[0]
+
+
+@contextlib.contextmanager
+def postgres(directory: Path) -> Iterator[Database]:
+    found = shutil.which("initdb") or max(Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=None)
+    if found is None:
+        sys.exit("PostgreSQL's initdb is missing. On Debian: apt-get install postgresql")
+    programs, data, port = Path(found).resolve().parent, directory / "postgres", free_port(30_000)
+    data.mkdir()
+    # PostgreSQL refuses to run as root.
+    user = "nobody" if os.geteuid() == 0 else None
+    if user:
+        directory.chmod(0o711)
+        shutil.chown(data, user)
+    subprocess.run([programs / "initdb", "--no-sync", "--auth=trust", "--username=shop", "--locale=C", "--encoding=UTF8", data],
+                   cwd=data, user=user, stdout=subprocess.DEVNULL, timeout=WAIT_SECONDS, check=True)
+    command = [str(programs / "postgres"), "-D", str(data), "-h", "127.0.0.1", "-p", str(port), "-k", "", "-F"]
+    with Program(command, directory / "postgres.log", {}, user) as server:
+        try:
+            server.wait("PostgreSQL", lambda: server.find("ready to accept connections"))
+            yield Database(programs, port, "postgres")
+        finally:
+            # SIGKILL would leave its shared memory behind.
+            server.process.send_signal(signal.SIGQUIT)
+            server.process.wait(WAIT_SECONDS)
+
+
+class Shop(contextlib.ExitStack):
+    """The order service, through its restarts. Every seventh order is too large and rolls back; of the others, those with an odd id are paid."""
+
+    def __init__(self, project: Path, database: Database, urls: list[str]) -> None:
+        super().__init__()
+        self.project, self.database, self.urls = project, database, urls
+        self.runs: list[Program] = []
         self.ordered = 0
 
-    def numbers(self, verb: str) -> list[int]:
-        require(not self.service.find("^failed: .*"), f"An order has failed; see {self.service.log}")
-        return [int(number) for number in self.service.find(rf"^{verb}: Order\[customer=\w+, items=(\d+)]$")]
+    def start(self) -> None:
+        java = str(Path(os.environ["JAVA_HOME"], "bin/java")) if os.environ.get("JAVA_HOME") else "java"
+        variables = {"KEPTLOG_CLIENT_URL": ",".join(self.urls), "KEPTLOG_CLIENT_USERNAME": USER, "KEPTLOG_CLIENT_PASSWORD": PASSWORD,
+                     "SPRING_DATASOURCE_URL": f"jdbc:postgresql://127.0.0.1:{self.database.port}/{self.database.name}",
+                     "SPRING_DATASOURCE_USERNAME": "shop"}
+        command = [java, *QUICK, "-jar", str(self.project / "target/orders-1.jar"), "--remind-after=1h", "--stale-after=5s"]
+        self.runs.append(self.enter_context(Program(command, self.project.parent / f"orders-{self.database.name}-{len(self.runs)}.log", variables)))
 
-    def wait_for_more(self) -> None:
-        accepted, shipped = len(self.numbers("accepted")), len(self.numbers("shipped"))
-        self.service.wait("orders to be accepted and shipped",
-                          lambda: len(self.numbers("accepted")) > accepted + 2 * UNANSWERED_MAX and len(self.numbers("shipped")) > shipped + 20)
+    def said(self, what: str) -> set[int]:
+        return {int(order) for run in self.runs for order in run.find(rf"^{what} (\d+)\b")}
 
-    @contextlib.contextmanager
-    def ordering(self) -> Iterator[None]:
-        stop = threading.Event()
+    def order(self, until: str) -> None:
+        """Places a round of orders, and returns when the service has said this about the one in the middle."""
+        service = self.runs[-1]
+        assert service.process.stdin
+        for order in range(self.ordered, self.ordered + ROUND):
+            payment = f"pay {order}\n" if order % 2 and order % 7 else ""
+            service.process.stdin.write(f"order {order} {3 if order % 7 else 11}\n{payment}".encode())
+        self.ordered += ROUND
+        middle = self.ordered - ROUND // 2 + 1
+        service.wait(f"'{until} {middle}'", lambda: middle in self.said(until))
 
-        def order() -> None:
-            assert self.service.process.stdin
-            while not stop.wait(0.01):
-                if self.ordered < len(self.numbers("accepted")) + UNANSWERED_MAX:
-                    self.service.process.stdin.write(f"c{self.ordered % CUSTOMERS} {self.ordered}\n".encode())
-                    self.ordered += 1
+    def verify(self, url: str) -> None:
+        service, database, name = self.runs[-1], self.database, self.database.name
+        service.wait("the last payment", lambda: self.ordered - 1 in self.said("committed: pay"))
+        committed, paid = set(database.sql("select id from orders")), set(database.sql("select id from orders where paid"))
+        refused = self.said("refused: order")
+        require(refused and self.said("committed: order") <= committed and not refused & committed, f"{name}: the database contradicts the service.")
+        service.wait("each committed order to be charged", lambda: committed <= self.said("charged:") and paid <= self.said("settled:"))
+        service.wait("all publications to complete", lambda: database.unsent() == 0)
+        # As if the service had died after each send, before it could record the receipt.
+        database.sql("update event_publication set status = 'FAILED', completion_date = null")
+        service.wait("all publications to be repeated", lambda: database.unsent() == 0)
 
-        with ThreadPoolExecutor(1) as thread:
-            orders = thread.submit(order)
-            try:
-                yield
-            finally:
-                stop.set()
-            orders.result()
-
-
-def order_through(name: str, project: Path, urls: list[str], failure: Callable[[], str]) -> None:
-    """The failure returns the URL of a server that runs."""
-    java = str(Path(os.environ["JAVA_HOME"], "bin/java")) if os.environ.get("JAVA_HOME") else "java"
-    variables = {"KEPTLOG_CLIENT_URL": ",".join(urls), "KEPTLOG_CLIENT_USERNAME": USER, "KEPTLOG_CLIENT_PASSWORD": PASSWORD}
-    with Program([java, *QUICK, "-jar", str(project / "target/orders-1.jar")], project.parent / f"orders-{name}.log", variables) as service:
-        shop = Shop(service)
-        with shop.ordering():
-            shop.wait_for_more()
-            url = failure()
-            shop.wait_for_more()
-        everything = list(range(shop.ordered))
-        service.wait("all receipts", lambda: sorted(shop.numbers("accepted")) == everything)
-        service.wait("all orders to be shipped", lambda: set(shop.numbers("shipped")) == set(everything))
+        events = stored(url)
+        expected = [("OrderPlaced", order) for order in committed] + [("OrderPaid", order) for order in paid]
+        require(sorted(events) == sorted(expected),
+                f"{name}: {len(expected)} events were committed, and {len(events)} stored. These are in only one: {set(events) ^ set(expected)}")
+        require(all(events.index(("OrderPlaced", order)) < events.index(("OrderPaid", order)) for order in paid), f"{name}: a payment passed its order.")
+        charged = set(database.sql("select order_id from charges"))
+        require(charged == committed, f"{name}: charged but not committed: {charged - committed}; committed but not charged: {committed - charged}")
+        service.wait("only unpaid orders to have a reminder", lambda: reminders(url) == committed - paid)
         service.process.terminate()
         service.process.wait(WAIT_SECONDS)
-
-    shipped = shop.numbers("shipped")
-    in_log = [int(order["items"]) for order in stored(url)]
-    require(sorted(in_log) == everything, f"{name}: {len(everything)} orders were accepted, but the topic has {len(in_log)}, {len(set(in_log))} of them different.")
-    for what, numbers in ("stored", in_log), ("shipped", shipped):
-        for customer in range(CUSTOMERS):
-            own = [number for number in numbers if number % CUSTOMERS == customer]
-            require(own == sorted(own), f"{name}: the orders of c{customer} were {what} out of order: {own}")
-    print(f"{name}: {len(everything)} orders accepted, stored once and shipped; {len(shipped) - len(everything)} were delivered again.", flush=True)
+        print(f"{name}: {len(committed)} committed orders were stored once and charged, and {len(refused)} rolled-back ones were not. "
+              f"{len(paid)} reminders were cancelled.", flush=True)
 
 
-def free_port() -> int:
+def free_port(first: int) -> int:
     """Returns a port below the ephemeral range, so that no connection takes it while the server is down."""
-    for port in range(31_000, 32_768):
+    for port in range(first, first + 1_000):
         with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
             return port
-    raise OSError("No port from 31000 to 32767 is free.")
+    raise OSError(f"No port from {first} to {first + 999} is free.")
 
 
-def kill_the_server(project: Path) -> None:
-    port = free_port()
+def kill_the_server_and_the_service(project: Path, databases: Database) -> None:
+    port = free_port(31_000)
     url = f"http://127.0.0.1:{port}"
-    with contextlib.ExitStack() as running:
+    with contextlib.ExitStack() as running, Shop(project, databases.create("kill"), [url]) as shop:
         def start(log: str) -> Program:
             server = running.enter_context(keptlog(project.parent / log, f"--server.port={port}", f"--keptlog.data-dir={project.parent}/data",
                                                    "--logging.level.org.springframework.boot.tomcat.TomcatWebServer=info"))
             server.wait("the server", lambda: server.find("Tomcat started on port"))
             return server
 
-        first = start("server.log")
+        server = start("server-0.log")
+        shop.start()
+        shop.order(until="charged:")
+        server.kill()
+        shop.order(until="committed: order")
+        shop.runs[-1].kill()
+        unsent = shop.database.unsent()
+        require(unsent > 0, "The service was not killed between a commit and its send.")
+        print(f"kill: killed the service with {unsent} events committed and not confirmed.", flush=True)
 
-        def failure() -> str:
-            first.kill()
-            start("server-again.log")
-            return url
+        server = start("server-1.log")
+        shop.start()
+        shop.order(until="charged:")
+        server.kill()
+        shop.order(until="committed: order")
+        start("server-2.log")
+        shop.verify(url)
 
-        order_through("kill", project, [url], failure)
 
-
-def kill_a_broker(project: Path) -> None:
+def kill_a_broker(project: Path, databases: Database) -> None:
     with keptlog(project.parent / "cluster.log", "dev-cluster", "--bookies=2", "--brokers=2", "--port=0") as cluster:
         cluster.wait("the cluster", lambda: cluster.find("^dev-cluster is ready"))
         brokers = cluster.find(r"^(broker-\d) +pid (\d+) +(\S+)$")
-
-        def failure() -> str:
+        with Shop(project, databases.create("failover"), [broker[2] for broker in brokers]) as shop:
+            shop.start()
+            shop.order(until="charged:")
             # The first broker also has the service's connections.
             owned = get(brokers[0][2] + "/cluster/partitions")["owned"]
             victim, survivor = brokers if owned.get(brokers[0][0]) else reversed(brokers)
+            shop.order(until="committed: order")
             os.kill(int(victim[1]), signal.SIGKILL)
             print(f"failover: killed {victim[0]}, the owner of {owned[victim[0]]} partitions.", flush=True)
-            return survivor[2]
-
-        order_through("failover", project, [broker[2] for broker in brokers], failure)
+            shop.order(until="charged:")
+            shop.verify(survivor[2])
 
 
 def main() -> None:
@@ -239,8 +298,8 @@ def main() -> None:
     maven(project, "package", f"-DargLine={' '.join(QUICK)}")
     began = time.monotonic()
     # Together, because both wait for leases and sessions to end.
-    with ThreadPoolExecutor(2) as threads:
-        for run in [threads.submit(scenario, project) for scenario in (kill_the_server, kill_a_broker)]:
+    with postgres(outside) as databases, ThreadPoolExecutor(2) as threads:
+        for run in [threads.submit(scenario, project, databases) for scenario in (kill_the_server_and_the_service, kill_a_broker)]:
             run.result()
     print(f"Both runs took {time.monotonic() - began:.0f} s.")
     shutil.rmtree(outside)

@@ -1,40 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
 package shop;
 
-import io.keptlog.spring.KeptlogListener;
-import io.keptlog.spring.KeptlogTemplate;
-import io.keptlog.spring.KeptlogTopic;
-import java.nio.charset.StandardCharsets;
-import java.util.Map;
-import java.util.Scanner;
-import org.springframework.boot.SpringApplication;
-import org.springframework.boot.autoconfigure.SpringBootApplication;
-import org.springframework.context.annotation.Bean;
+import org.springframework.context.ApplicationEventPublisher;
+import org.springframework.jdbc.core.simple.JdbcClient;
+import org.springframework.modulith.events.Externalized;
+import org.springframework.stereotype.Service;
+import org.springframework.transaction.annotation.Transactional;
 
-/** An order service. It takes an order from each line of its input, such as "ada 3 plums", and ships orders until it is stopped. */
-@SpringBootApplication
-public class Orders {
-    record Order(String customer, String items) {}
+/** An event commits or rolls back together with its row. Spring Modulith keeps it in the database until Keptlog has confirmed it. */
+@Service
+class Orders {
+    @Externalized("shop/customer-orders::#{id}")
+    record OrderPlaced(long id, int quantity) {}
 
-    public static void main(String[] args) {
-        KeptlogTemplate keptlog = SpringApplication.run(Orders.class, args).getBean(KeptlogTemplate.class);
-        var input = new Scanner(System.in, StandardCharsets.UTF_8);
-        while (input.hasNext()) {
-            var order = new Order(input.next(), input.hasNextLine() ? input.nextLine().strip() : "");
-            keptlog.send("shop", "customer-orders", order.customer(), order)
-                    .whenComplete((receipt, failure) ->
-                            System.out.println(failure == null ? "accepted: " + order : "failed: " + order + ": " + failure));
+    @Externalized("shop/customer-orders::#{id}")
+    record OrderPaid(long id) {}
+
+    private final JdbcClient database;
+    private final ApplicationEventPublisher events;
+
+    Orders(JdbcClient database, ApplicationEventPublisher events) {
+        this.database = database;
+        this.events = events;
+    }
+
+    /** The database refuses a quantity above 10, which takes the event back too. */
+    @Transactional
+    void place(long id, int quantity) {
+        events.publishEvent(new OrderPlaced(id, quantity));
+        database.sql("insert into orders (id, quantity) values (?, ?)").params(id, quantity).update();
+    }
+
+    @Transactional
+    void pay(long id) {
+        if (database.sql("update orders set paid = true where id = ? and not paid").param(id).update() == 0) {
+            throw new IllegalArgumentException("There is no unpaid order " + id + ".");
         }
-    }
-
-    @Bean
-    KeptlogTopic topic() {
-        return KeptlogTopic.of("shop", "customer-orders").withPartitions(4).withGroup("shipping", Map.of("lease", "5s"));
-    }
-
-    /** Gets the orders of each customer in turn. After a crash, an order may come again. */
-    @KeptlogListener(stream = "shop", topic = "customer-orders", group = "shipping", concurrency = "4")
-    void ship(Order order) {
-        System.out.println("shipped: " + order);
+        events.publishEvent(new OrderPaid(id));
     }
 }

@@ -1,31 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 package shop;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.mockito.Mockito.never;
 import static org.mockito.Mockito.timeout;
 import static org.mockito.Mockito.verify;
 
-import io.keptlog.spring.KeptlogTemplate;
 import io.keptlog.spring.test.EmbeddedKeptlog;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.dao.DataIntegrityViolationException;
 import org.springframework.test.context.bean.override.mockito.MockitoSpyBean;
 
-@SpringBootTest
+@SpringBootTest(properties = {"spring.datasource.url=jdbc:h2:mem:orders;MODE=PostgreSQL", "remind-after=1s"})
 @EmbeddedKeptlog
 class OrdersTest {
     @Autowired
-    KeptlogTemplate keptlog;
-
-    @MockitoSpyBean
     Orders orders;
 
+    @MockitoSpyBean
+    Billing billing;
+
     @Test
-    void anOrderIsShipped() {
-        var order = new Orders.Order("ada", "3 plums");
+    void onlyAnOrderThatCommitsIsChargedAndRemindedOf() {
+        assertThatThrownBy(() -> orders.place(1, 11)).isInstanceOf(DataIntegrityViolationException.class);
+        orders.place(1, 3);
 
-        keptlog.send("shop", "customer-orders", order.customer(), order).join();
-
-        verify(orders, timeout(60_000)).ship(order);
+        verify(billing, timeout(60_000)).remind(new Billing.Reminder(1));
+        verify(billing, never()).charge(new Orders.OrderPlaced(1, 11));
     }
 }
