@@ -219,7 +219,6 @@ class HousekeepingTest {
             if (!once.getAndSet(true)) {
                 machine.committer.close();
                 work();
-                work();
             }
         });
         machine.restart();
