@@ -8,4 +8,8 @@ if [ "${1:-}" = --archive ]; then
     cd "$(dirname "$0")/.."
     exec mvn -B -ntp -Pquick,bench verify -Dtest=NoSuch -Dsurefire.failIfNoSpecifiedTests=false -Dit.test=ArchiveCostIT "${@:2}"
 fi
+if [ "${1:-}" = --jobs ]; then
+    cd "$(dirname "$0")/.."
+    exec mvn -B -ntp -Pquick,bench verify -Dtest=NoSuch -Dsurefire.failIfNoSpecifiedTests=false -Dincluded.tags=release -Dit.test=ParkedJobsIT "${@:2}"
+fi
 exec python3 "$(dirname "$0")/run.py" "$@"
