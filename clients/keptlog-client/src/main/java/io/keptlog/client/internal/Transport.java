@@ -177,7 +177,8 @@ public final class Transport implements AutoCloseable {
                 builder.sslContext(tls);
             } else if (bases.stream().allMatch(base -> base.startsWith("http:"))) {
                 builder.sslContext(LazyTls.context()).sslParameters(new SSLParameters());
-                // The API takes any Executor. Without encryption, a response is less work than handing it to another thread.
+                // The API takes any Executor. Without encryption, a response is less work than handing it to another
+                // thread.
                 builder.executor(Runnable::run);
             }
             http = builder.build();
