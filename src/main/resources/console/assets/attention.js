@@ -3,6 +3,7 @@
 import * as format from './format.js';
 import {get, path} from './api.js';
 import {h, icon} from './dom.js';
+import {deadLetters} from './groups.js';
 import {ICONS} from './icons.js';
 import {loadNames} from './names.js';
 import {may} from './permissions.js';
@@ -101,7 +102,7 @@ async function ofGroups(signal) {
 }
 
 function ofGroup(group) {
-  const dead = Math.max(group.dead ?? 0, group.blocked);
+  const dead = deadLetters(group);
   const idle = !group.paused && group.blocked + group.retrying + group.open_claims === 0 && group.lag_seconds > WAITING_MAX_SECONDS;
   const found = [
     group.paused && (group.pause_reason === null ? 'paused' : 'has paused itself'),

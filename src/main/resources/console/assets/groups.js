@@ -5,13 +5,19 @@ import {path} from './api.js';
 import {h} from './dom.js';
 import {pill, table} from './ui.js';
 
+/** While a cluster is upgraded, an older broker tells only those that block. */
+export const deadLetters = (group) => Math.max(group.dead, group.blocked);
+
 /** The group's worst condition. */
 export function state(group) {
   if (group.paused) {
     return pill('paused', group.pause_reason === null ? 'warn' : 'bad');
   }
-  if (group.blocked > 0) {
-    return pill('blocked', 'bad');
+  if (deadLetters(group) > 0) {
+    return pill(format.plural(deadLetters(group), 'dead letter'), 'bad');
+  }
+  if (group.hindered) {
+    return pill('hindered', 'bad');
   }
   if (!group.complete) {
     return pill('partly unknown', 'warn');
@@ -25,19 +31,17 @@ export function lag({lag_messages: messages, complete}) {
 
 /** The age of the oldest unfinished message. */
 export function age({lag_messages: messages, lag_seconds: seconds}) {
-  if (Number(messages) === 0) {
-    return '–';
-  }
-  return seconds < 120 ? `${Math.round(seconds)} s` : format.duration(Math.round(seconds) * 1_000_000);
+  return Number(messages) === 0 ? '–' : format.span(seconds);
 }
 
 /** Columns for a group, or for one of its partitions. */
 export const FIGURES = [
   ['Lag', lag, {number: true}],
   ['Oldest', age, {number: true}],
-  ['Claimed', (row) => format.count(row.claimed), {number: true}],
+  ['Running', (row) => format.count(row.claimed), {number: true}],
   ['Retrying', (row) => format.count(row.retrying), {number: true}],
-  ['Dead letters', (row) => format.count(row.dead_letters), {number: true}],
+  ['Scheduled', (row) => format.count(row.scheduled), {number: true}],
+  ['Dead', (row) => format.count(row.dead), {number: true}],
 ];
 
 /** @param more columns that follow the name; each group needs a stream_id and a topic_id */

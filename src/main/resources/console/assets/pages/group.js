@@ -1,48 +1,64 @@
 // SPDX-License-Identifier: Apache-2.0
-// One consumer group: its lag, what holds it up, its dead letters and options, and what an operator can do about them.
+// One consumer group: its figures, its jobs, what holds it up and its options. The page refreshes itself.
 import * as format from '../format.js';
 import {get, path, post, put} from '../api.js';
-import {deadLettersCard} from '../dead-letters.js';
-import {h} from '../dom.js';
+import {fill, h, refill, update} from '../dom.js';
 import {valueText} from '../event.js';
 import {optionsCard} from '../group-options.js';
 import {FIGURES, age, lag, state} from '../groups.js';
-import {ICONS} from '../icons.js';
+import {jobBoard} from '../job-board.js';
+import {rateTiles} from '../job-rates.js';
+import {repeat} from '../repeat.js';
 import {readTopic} from '../topic-frame.js';
-import {attempt, button, card, choice, dialog, field, form, heading, input, notice, problemBox, table, tile} from '../ui.js';
+import {attempt, button, card, choice, dialog, errorBox, field, form, heading, input, notice, problemBox, table, tile} from '../ui.js';
 
+const REFRESH_EVERY_MILLIS = 2_000;
 const RESETS = {
   first: {title: 'The oldest message', text: 'The workers get every message again.'},
   time: {title: 'A time', text: 'The workers get every message since then, and none from before.'},
   now: {title: 'Now', text: 'The workers never get the messages that are waiting.'},
 };
 
-export async function groupPage({params, signal, again}) {
-  const [frame, group] = await Promise.all([readTopic(params, signal), get(path`/streams/${params.stream}/topics/${params.topic}/consumer-groups/${params.group}`, {signal})]);
-  const at = `${frame.at}/consumer-groups/${group.id}`;
+export async function groupPage({params, query, signal}) {
+  const [frame, first] = await Promise.all([readTopic(params, signal), get(path`/streams/${params.stream}/topics/${params.topic}/consumer-groups/${params.group}`, {signal})]);
+  const at = `${frame.at}/consumer-groups/${first.id}`;
   const manages = frame.allows('manage_topics');
-  const actions = [button('Refresh', again, {picture: ICONS.refresh}), manages && [pauseButton(group, at, again), button('Reset', () => reset(group, at, again), {kind: 'danger-quiet'})]];
-  const node = h(
-    'div',
-    {},
-    heading(group.name, {crumbs: [['Groups', '#/groups']], actions, note: [state(group), ' A group of ', h('a', {href: `#${frame.at}`}, `${frame.stream.name}/${frame.topic.name}`)]}),
-    problemBox(problems(group)),
-    h(
-      'div',
-      {class: 'tiles'},
-      tile('Lag', lag(group), 'unfinished messages'),
-      tile('Oldest', age(group), 'since it was stored'),
-      tile('Claimed', format.count(group.claimed), `in ${format.plural(group.open_claims, 'claim')}`),
-      tile('Retrying', format.count(group.retrying), 'failed, and will come again'),
-      tile('Dead letters', format.count(group.dead_letters), 'since the last reset'),
-    ),
-    group.blocked_messages.length > 0 && blocked(frame, group, at, again),
-    group.blocking_keys.length > 0 && card('Keys that hold others back', table('Keys that hold others back', [...place(frame), ['Messages waiting', (k) => format.count(k.waiting), {number: true}]], group.blocking_keys)),
-    group.options.dead_letter_topic.value !== '' && deadLettersCard(frame, group, signal),
-    card('Partitions', table('Partitions', [['Partition', (p) => String(p.partition_id)], ['Stored offset', (p) => String(p.stored_offset ?? '–'), {number: true}], ...FIGURES], group.partitions)),
-    optionsCard(group, at, manages, again),
-  );
-  return {title: `Group ${group.name}`, node};
+  const [actions, note] = [h('span', {class: 'actions'}), h('span', {})];
+  const [stale, trouble, keys, partitions, options] = Array.from({length: 5}, () => h('div', {}));
+  const tiles = h('div', {class: 'tiles'});
+  const board = jobBoard({frame, at, group: first, query, signal}, refresh);
+  let newest = 0;
+
+  function show(group) {
+    update(actions, manages && [pauseButton(group, at, refresh), button('Reset', () => reset(group, at, refresh), {kind: 'danger-quiet'})]);
+    update(note, state(group), ' A group of ', h('a', {href: `#${frame.at}`}, `${frame.stream.name}/${frame.topic.name}`));
+    update(trouble, problemBox(problems(group)));
+    refill(tiles, tile('Lag', lag(group), 'jobs due and not finished'), tile('Oldest', age(group), 'since it was stored'), rateTiles(at, group));
+    update(keys, group.blocking_keys.length > 0 && card('Keys that hold others back', table('Keys that hold others back', [...place(frame), ['Jobs waiting', (k) => format.count(k.waiting), {number: true}]], group.blocking_keys)));
+    update(partitions, card('Partitions', table('Partitions', [['Partition', (p) => String(p.partition_id)], ['Stored offset', (p) => String(p.stored_offset ?? '–'), {number: true}], ...FIGURES], group.partitions)));
+    update(options, optionsCard(group, at, manages, refresh));
+    return board.refresh(group);
+  }
+
+  async function refresh() {
+    const turn = ++newest;
+    try {
+      const group = await get(at, {signal});
+      if (turn === newest) {
+        fill(stale);
+        await show(group);
+      }
+    } catch (e) {
+      if (turn === newest && !signal.aborted) {
+        update(stale, errorBox({message: `This page is out of date. ${e.message}`, code: e.code}));
+      }
+    }
+  }
+
+  await show(first);
+  repeat(signal, REFRESH_EVERY_MILLIS, refresh);
+  const node = h('div', {}, heading(first.name, {crumbs: [['Groups', '#/groups']], actions, note}), stale, trouble, tiles, board.node, keys, partitions, options);
+  return {title: `Group ${first.name}`, node};
 }
 
 function problems(group) {
@@ -63,36 +79,6 @@ function place(frame) {
     ['Offset', (m) => h('a', {href: `#${frame.at}?partition=${m.partition_id}&from=offset&value=${m.offset}`, 'aria-label': `Show ${where(m)}`}, String(m.offset))],
     ['Key', (m) => h('span', {class: 'verbatim'}, valueText(m.key ?? ''))],
   ];
-}
-
-function blocked(frame, group, at, again) {
-  const decide = (message, verb) => post(`${at}/blocked/${message.partition_id}/${message.offset}/${verb}`);
-  const retry = async (message) => {
-    await attempt(() => decide(message, 'retry'), 'The message will be delivered again.');
-    again();
-  };
-  const skip = (message) =>
-    dialog('Skip the message', (close) =>
-      form(
-        h('p', {}, `The group will go on without ${where(message)}. The message stays in the topic.`),
-        'Skip',
-        async () => {
-          await decide(message, 'skip');
-          close();
-          notice('The message was skipped.');
-          again();
-        },
-        {kind: 'danger', extra: [button('Cancel', close)], label: 'Skip the message'},
-      ),
-    );
-  const buttons = (m) => h('span', {class: 'row-actions'}, button('Retry', () => retry(m), {kind: 'small', 'aria-label': `Retry ${where(m)}`}), button('Skip', () => skip(m), {kind: 'small', 'aria-label': `Skip ${where(m)}`}));
-  const columns = [...place(frame), ['Reason', (m) => m.reason], ['Deliveries', (m) => format.count(m.delivery_count), {number: true}], ...(frame.allows('manage_topics') ? [['', buttons, {number: true}]] : [])];
-  const listed = group.blocked_messages.length;
-  return card(
-    'Blocked messages',
-    h('p', {class: 'hint'}, 'These dead letters hold back what must follow them, until you retry or skip them.', group.blocked > listed && ` These are ${listed} of ${format.count(group.blocked)}.`),
-    table('Blocked messages', columns, group.blocked_messages),
-  );
 }
 
 function pauseButton({paused}, at, again) {
@@ -132,5 +118,5 @@ function rfc3339(typed) {
   if (micros === null) {
     throw new Error(`"${typed}" is not a date and time. Examples: 2026-12-31 10:00:00, 15m ago, 2h ago.`);
   }
-  return format.time(micros).replace(' UTC', 'Z').replace(' ', 'T');
+  return format.rfc3339(micros);
 }

@@ -20,6 +20,7 @@ import java.util.logging.Level;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.openqa.selenium.By;
+import org.openqa.selenium.ElementClickInterceptedException;
 import org.openqa.selenium.ElementNotInteractableException;
 import org.openqa.selenium.Keys;
 import org.openqa.selenium.NoSuchElementException;
@@ -219,8 +220,14 @@ final class Browser implements AutoCloseable {
                     if ("true".equals(element.getDomAttribute("aria-disabled"))) {
                         return false;
                     }
-                    element.click();
-                    return true;
+                    try {
+                        element.click();
+                        return true;
+                    } catch (ElementClickInterceptedException covered) {
+                        // The driver does not scroll to what lies under the page's fixed header.
+                        driver.executeScript("arguments[0].scrollIntoView({block: 'center'})", element);
+                        throw covered;
+                    }
                 });
     }
 

@@ -23,12 +23,12 @@ class ConsoleGroupsIT extends ConsoleFixture {
         client.post(group + "/claims", "").expect(204);
         logIn();
         browser.click("nav[aria-label=Main] a", "Groups");
-        awaitRow(MARKUP + " billing jobs/jobs blocked 3");
+        awaitRow(MARKUP + " billing jobs/jobs 1 dead letter 3");
         var axe = new Axe(browser);
         axe.requireNoSeriousFault("groups");
         browser.screenshot("wide-light-groups");
         browser.click("main a", MARKUP + " billing");
-        awaitRow("0 0 " + MARKUP + " key " + MARKUP + " reason 1");
+        awaitRow("0:0 " + MARKUP + " key " + MARKUP + " " + MARKUP + " reason 1");
         browser.find("h2", "Keys that hold others back");
         axe.requireNoSeriousFault("a group");
         browser.screenshot("wide-light-group");
@@ -37,13 +37,14 @@ class ConsoleGroupsIT extends ConsoleFixture {
         browser.screenshot("narrow-320-group");
         browser.window(1280, 900);
 
-        browser.button("Retry");
-        browser.awaitGone("button[aria-label^=Retry]");
+        browser.click("input[aria-label='Select job 0:0']");
+        browser.button("Retry selected");
+        browser.awaitGone(".job-table");
         assertThat(reject(group)).isZero();
-        browser.button("Refresh");
-        browser.button("Skip");
+        browser.click("input[aria-label='Select job 0:0']");
+        browser.button("Skip selected");
         browser.button("dialog", "Skip");
-        browser.awaitGone("button[aria-label^=Skip]");
+        browser.awaitGone(".job-table");
         client.get(group).has("/lag_messages", 2);
 
         browser.button("Pause");
@@ -92,12 +93,13 @@ class ConsoleGroupsIT extends ConsoleFixture {
         browser.logIn(client.newUser("{'global': {'read_streams': true}}"), "a word");
         browser.find("h1", "Streams");
         browser.page(topic + "/consumers");
+        awaitRow("shipping 1 dead letter");
         browser.click("main a", "shipping");
-        browser.awaitText("main", "1 from this group in");
+        browser.find(".tabs a", "Dead 1");
         awaitRow("0:0 " + MARKUP + " key " + MARKUP + " " + MARKUP + " reason 1");
         assertThat(browser.all("main button"))
                 .extracting(button -> button.getText())
-                .containsExactly("Refresh");
+                .containsExactly("Search", "0:0");
         new Axe(browser).requireNoSeriousFault("dead letters");
         browser.screenshot("wide-dark-dead-letters");
     }

@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+// The jobs that a group has not finished: a tab for each state, with a search, pages, and what can be decided.
+import * as format from './format.js';
+import {get} from './api.js';
+import {h, refill, update} from './dom.js';
+import {ICONS} from './icons.js';
+import {decideAll, decideSelected, verbsFor} from './job-decisions.js';
+import {jobRows} from './job-rows.js';
+import {go} from './router.js';
+import {button, card, errorBox, field, form, input} from './ui.js';
+
+const PAGE_JOBS = 25;
+/** The server may answer a search with a short page. After so many of them, the user decides whether to go on. */
+const CALLS_PER_PAGE_MAX = 10;
+/** `count` is the member of the group. */
+const STATES = {
+  running: {title: 'Running', count: 'claimed', text: 'A worker has a lease on these jobs.'},
+  retrying: {title: 'Retrying', count: 'retrying', text: 'These jobs have failed, and come again by themselves.', hasReason: true},
+  scheduled: {title: 'Scheduled', count: 'scheduled', text: 'The time of these jobs has not come yet.'},
+  held: {title: 'Held', count: 'held', text: 'These jobs wait behind a dead or retrying job of their key.'},
+  dead: {title: 'Dead', count: 'dead', text: 'These jobs wait until you retry or skip them.', hasReason: true},
+};
+const MOST_URGENT_FIRST = ['dead', 'retrying', 'running', 'scheduled', 'held'];
+
+/** The state, and the key and the part of a reason if the address has them. */
+function choiceOf(query, group) {
+  const state = Object.hasOwn(STATES, query.get('state')) ? query.get('state') : (MOST_URGENT_FIRST.find((one) => group[STATES[one].count] > 0) ?? 'running');
+  return {state, key: query.get('key') || undefined, reason: (STATES[state].hasReason && query.get('reason')) || undefined};
+}
+
+const queryOf = (members) => new URLSearchParams(Object.entries(members).filter(([, value]) => value !== undefined && value !== ''));
+
+/** Up to a page of jobs, and the cursor behind them if there may be more. */
+async function readPage(at, choice, from, signal) {
+  const jobs = [];
+  let cursor = from;
+  for (let calls = 1; ; calls++) {
+    const reply = await get(`${at}/jobs?${queryOf({...choice, cursor, limit: PAGE_JOBS - jobs.length, payload: 'base64'})}`, {signal});
+    jobs.push(...reply.jobs);
+    cursor = reply.cursor ?? undefined;
+    if (cursor === undefined || jobs.length >= PAGE_JOBS || calls === CALLS_PER_PAGE_MAX) {
+      return {jobs, cursor};
+    }
+  }
+}
+
+/**
+ * @param changed is called when the user has decided about jobs
+ * @returns the board, and a function that brings it up to date with the group's newest figures. It does not throw
+ */
+export function jobBoard({frame, at, group, query, signal}, changed) {
+  const choice = choiceOf(query, group);
+  const searching = choice.key !== undefined || choice.reason !== undefined;
+  const address = (other) => `${location.hash.split('?')[0]}?${queryOf({...choice, ...other})}`;
+  const verbs = verbsFor(choice.state, frame.allows('manage_topics'));
+  const tabs = h('nav', {class: 'tabs', 'aria-label': 'Jobs'});
+  const list = h('div', {});
+  const pager = h('div', {class: 'list-head pager'});
+  /** Where each page up to the present one begins. */
+  const starts = [undefined];
+  let rows = null;
+  let nextStart;
+  let newest = 0;
+
+  /** Whether the user has selected or opened a job, is clicking, or has marked text. */
+  const inUse = () => rows !== null && (rows.inUse() || list.matches(':active') || (!getSelection().isCollapsed && list.contains(getSelection().anchorNode)));
+
+  /** The list stands still while it is in use, unless `forced`. */
+  async function load(forced) {
+    if (!forced && inUse()) {
+      return;
+    }
+    const turn = ++newest;
+    const wanted = () => turn === newest && !signal.aborted && (forced || !inUse());
+    try {
+      const page = await readPage(at, choice, starts.at(-1), signal);
+      if (wanted() && page.jobs.length === 0 && page.cursor === undefined && starts.length > 1) {
+        starts.pop();
+        await load(true);
+      } else if (wanted()) {
+        show(page, forced);
+      }
+    } catch (e) {
+      if (wanted()) {
+        rows = null;
+        update(list, errorBox(e));
+      }
+    }
+  }
+
+  function show({jobs, cursor}, forced) {
+    const next = jobs.length === 0 ? null : jobRows(frame, choice.state, jobs, {keyLink: (key) => address({key}), selectable: verbs.length > 0});
+    const nothing = cursor !== undefined ? 'Nothing found so far. The next page goes on searching.' : `No ${choice.state} jobs${searching ? ' match' : ''}.`;
+    const content = next?.element ?? h('p', {class: 'no-jobs'}, nothing);
+    if (forced || rows === null || content.textContent !== list.textContent) {
+      rows = next;
+      refill(list, content);
+    }
+    decisions.hidden = jobs.length === 0 && cursor === undefined;
+    nextStart = cursor;
+    const previous = starts.length > 1 && button('Previous', () => turnPage(false), {kind: 'small', picture: ICONS.older});
+    const following = cursor !== undefined && button('Next', () => turnPage(true), {kind: 'small', picture: ICONS.newer});
+    update(pager, (previous || following) && [h('span', {class: 'hint'}, `Page ${starts.length}`), h('div', {class: 'actions'}, previous, following)]);
+  }
+
+  async function turnPage(forward) {
+    if (forward && nextStart !== undefined) {
+      starts.push(nextStart);
+    } else if (!forward && starts.length > 1) {
+      starts.pop();
+    }
+    nextStart = undefined;
+    await load(true);
+    tabs.scrollIntoView({block: 'nearest'});
+  }
+
+  const after = () => {
+    rows = null;
+    list.querySelectorAll('input').forEach((box) => (box.checked = false));
+    load(true);
+    changed();
+  };
+  const decisions = h(
+    'div',
+    {class: 'actions'},
+    verbs.map((verb) => button(`${verb.text} selected`, () => decideSelected(at, verb, rows?.selected() ?? [], after), {kind: 'small'})),
+    verbs.map((verb) => button(`${verb.text} all${searching ? ' matches' : ''}`, () => decideAll(at, group, verb, choice, after), {kind: `small ${verb.danger ? 'danger-quiet' : 'primary'}`})),
+  );
+  const search = form(
+    [field('Key', input('key', {type: 'search', value: choice.key})), STATES[choice.state].hasReason && field('Reason contains', input('reason', {type: 'search', value: choice.reason}))],
+    'Search',
+    ({key, reason}) => go(address({key, reason: reason?.trim()})),
+    {kind: 'small', label: 'Search jobs'},
+  );
+  const node = h('div', {class: 'board'}, tabs, card(null, h('div', {class: 'board-head'}, search, decisions), list, pager, h('p', {class: 'hint'}, STATES[choice.state].text, ' The list stands still while a job is selected or open.')));
+
+  const tab = (now, [state, {title, count}]) =>
+    h('li', {}, h('a', {href: address({state}), 'aria-current': state === choice.state ? 'page' : null}, title, ' ', h('span', {class: `badge ${now[count] > 0 ? state : ''}`}, format.count(now[count]))));
+  return {
+    node,
+    refresh(now) {
+      update(tabs, h('ul', {}, Object.entries(STATES).map((one) => tab(now, one))));
+      return load(false);
+    },
+  };
+}

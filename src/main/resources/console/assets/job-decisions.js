@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+// Retrying and skipping the jobs of a group: those that are selected, or all that a search finds.
+import * as format from './format.js';
+import {call, post} from './api.js';
+import {h} from './dom.js';
+import {attempt, button, dialog, field, form, input, notice} from './ui.js';
+
+const VERBS = {
+  retry: {text: 'Retry', done: 'will run again', effect: 'They come to this group’s workers now. No other group gets them.'},
+  run: {text: 'Run', route: 'retry', done: 'will run now', effect: 'They come to this group’s workers now, before their time. Other groups still wait.'},
+  skip: {text: 'Skip', done: 'will not run', effect: 'This group will never run them, and that cannot be undone. Their messages stay in the topic.', danger: true},
+};
+const OF_STATE = {running: [], retrying: ['retry', 'skip'], scheduled: ['run', 'skip'], held: ['skip'], dead: ['retry', 'skip']};
+
+/** What the user may do with jobs in this state. Whoever may read them may cancel scheduled ones. */
+export function verbsFor(state, manages) {
+  return OF_STATE[state].filter((verb) => manages || (state === 'scheduled' && verb === 'skip')).map((verb) => ({route: verb, ...VERBS[verb]}));
+}
+
+/**
+ * Calls until the server has no more, and says how many jobs were changed.
+ *
+ * @param goOn gets the count so far after each call that was not the last
+ */
+async function decide(at, verb, choice, goOn) {
+  let count = 0;
+  let paused = false;
+  for (let more = true; more; ) {
+    const {data, headers} = await call('POST', `${at}/jobs/${verb.route}`, {body: choice});
+    count += data.count;
+    paused ||= /group_paused/.test(headers.get('Keptlog-Warning'));
+    more = data.more && goOn(count);
+  }
+  const missed = (choice.jobs?.length ?? count) - count;
+  notice([`${format.plural(count, 'job')} ${verb.done}.`, missed > 0 && `${format.count(missed)} had moved on meanwhile.`, paused && 'The group is paused, so they wait until it is resumed.'].filter(Boolean).join(' '));
+}
+
+/** @param after runs when jobs may have changed, also after an error */
+export async function decideSelected(at, verb, jobs, after) {
+  if (jobs.length === 0) {
+    notice('Select jobs first.', 'bad');
+    return;
+  }
+  const act = async () => {
+    try {
+      await decide(at, verb, {jobs: jobs.map((job) => ({partition_id: job.partition_id, offset: BigInt(job.offset)}))}, (sum) => sum < jobs.length);
+    } finally {
+      after();
+    }
+  };
+  if (verb.danger) {
+    confirm(`${verb.text} ${format.plural(jobs.length, 'job')}`, verb, [], act);
+  } else {
+    await attempt(act);
+  }
+}
+
+/** Counts the jobs of a choice, and asks. */
+export async function decideAll(at, group, verb, choice, after) {
+  const counted = await attempt(() => post(`${at}/jobs/${verb.route}`, {...choice, dry_run: true}));
+  if (counted === undefined) {
+    return;
+  }
+  if (counted.count === 0 && !counted.more) {
+    notice('There are no such jobs.', 'bad');
+    return;
+  }
+  const typed = input('confirm', {required: true});
+  const progress = h('p', {role: 'status'});
+  const filters = [choice.key !== undefined && `the key “${choice.key}”`, choice.reason !== undefined && `“${choice.reason}” in their reason`].filter(Boolean);
+  const fields = [
+    filters.length > 0 && h('p', {}, `These are the ${choice.state} jobs with ${filters.join(' and ')}.`),
+    verb.danger && field(['Type ', h('strong', {class: 'verbatim'}, group.name), ' to confirm'], typed),
+    progress,
+  ];
+  confirm(`${verb.text} ${counted.more ? 'at least ' : ''}${format.plural(counted.count, `${choice.state} job`)}`, verb, fields, async () => {
+    if (verb.danger && typed.value !== group.name) {
+      throw new Error('The name doesn’t match.');
+    }
+    try {
+      await decide(at, verb, choice, (sum) => {
+        progress.textContent = `${format.plural(sum, 'job')} so far. Cancel stops here.`;
+        // Jobs that fail again as fast as they are retried must not keep this going.
+        return progress.isConnected && (counted.more || sum < counted.count);
+      });
+    } finally {
+      after();
+    }
+  });
+}
+
+function confirm(title, verb, fields, act) {
+  dialog(title, (close) =>
+    form(
+      [h('p', {}, verb.effect), fields],
+      verb.text,
+      async () => {
+        await act();
+        close();
+      },
+      {kind: verb.danger ? 'danger' : 'primary', extra: [button('Cancel', close)], label: title},
+    ),
+  );
+}

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+// A page of jobs as a table, in which jobs can be selected and opened.
+import * as bytes from './bytes.js';
+import * as format from './format.js';
+import {h, icon} from './dom.js';
+import {headersOf, valueText} from './event.js';
+import {ICONS} from './icons.js';
+import {payloadView, userHeaders} from './message.js';
+import {copyButton, facts, table} from './ui.js';
+
+const place = (job) => `${job.partition_id}:${job.offset}`;
+
+/** As "in 5 min" or "5 min ago". */
+function moment(iso, past = (span) => `${span} ago`) {
+  if (iso === undefined) {
+    return '–';
+  }
+  const seconds = (Date.parse(iso) - Date.now()) / 1000;
+  return h('time', {datetime: iso, title: format.isoTime(iso)}, seconds > 0 ? `in ${format.span(seconds)}` : past(format.span(-seconds)));
+}
+
+const REASON = ['Reason', (job) => h('span', {class: 'cut reason-text'}, job.reason ?? '')];
+const TRIES = ['Tries', (job) => format.count(job.delivery_count), {number: true}];
+const DUE = ['Due', (job) => moment(job.due, () => 'now'), {number: true}];
+const STORED = ['Stored', (job) => moment(job.time), {number: true}];
+const OF_STATE = {
+  running: [['Worker', (job) => h('span', {class: 'cut'}, job.user ?? '–')], TRIES, STORED],
+  retrying: [REASON, TRIES, DUE],
+  scheduled: [STORED, DUE],
+  held: [STORED],
+  dead: [REASON, TRIES, STORED],
+};
+
+/**
+ * @param options.keyLink gives the address of the jobs with a key
+ * @param options.selectable whether the jobs have check boxes
+ * @returns the table, the selected jobs, and whether the user has selected or opened any
+ */
+export function jobRows(frame, state, jobs, {keyLink, selectable}) {
+  const boxes = new Map(jobs.map((job) => [job, h('input', {type: 'checkbox', 'aria-label': `Select job ${place(job)}`})]));
+  const selected = () => jobs.filter((job) => boxes.get(job).checked);
+  const all = h('input', {type: 'checkbox', 'aria-label': 'Select all jobs of this page', on: {change: () => boxes.forEach((box) => (box.checked = all.checked))}});
+  const key = ({key: value}) => (typeof value === 'string' && value !== '' ? h('a', {class: 'cut verbatim', href: keyLink(value)}, value) : h('span', {class: 'cut verbatim'}, valueText(value ?? '')));
+  const columns = [
+    ['Job', (job) => h('span', {class: 'job-name'}, selectable && boxes.get(job), opener(frame, job))],
+    ['Key', key],
+    ['Payload', (job) => (job.base64 === undefined ? h('span', {class: 'quiet'}, 'deleted') : h('span', {class: 'cut verbatim'}, preview(job.base64)))],
+    ...OF_STATE[state],
+  ];
+  const element = table(`${state} jobs`, columns, jobs);
+  element.classList.add('job-table');
+  element.querySelectorAll('th').forEach((cell, i) => (cell.dataset.label = columns[i][0]));
+  if (selectable) {
+    element.querySelector('th').replaceChildren(h('span', {class: 'job-name'}, all, 'Job'));
+  }
+  element.addEventListener('change', () => {
+    all.checked = selected().length === jobs.length;
+    all.indeterminate = !all.checked && selected().length > 0;
+  });
+  return {element, selected, inUse: () => selected().length > 0 || element.querySelector('[aria-expanded=true]') !== null};
+}
+
+/** Decodes only the beginning, because a payload can have megabytes. */
+const preview = (base64) => bytes.preview(bytes.fromBase64(base64.slice(0, 8_000)));
+
+function opener(frame, job) {
+  let opened = null;
+  const toggle = ({currentTarget}) => {
+    const row = currentTarget.closest('tr');
+    opened?.remove();
+    opened = opened === null ? h('tr', {role: 'row'}, h('td', {role: 'cell', colspan: row.cells.length}, details(frame, job))) : null;
+    currentTarget.ariaExpanded = String(opened !== null);
+    if (opened !== null) {
+      row.after(opened);
+    }
+  };
+  return h('button', {type: 'button', class: 'opener', 'aria-expanded': 'false', 'aria-label': `Job ${place(job)}`, on: {click: toggle}}, icon(ICONS.newer), place(job));
+}
+
+function details(frame, job) {
+  const content = job.base64 === undefined ? null : bytes.fromBase64(job.base64);
+  const message = `#${frame.at}?partition=${job.partition_id}&from=offset&value=${job.offset}`;
+  return h(
+    'div',
+    {class: 'message-body'},
+    job.reason && h('p', {class: 'whole-reason verbatim'}, job.reason),
+    content === null
+      ? h('p', {class: 'hint'}, 'Its message was deleted or is damaged.')
+      : [payloadView(content), h('div', {class: 'actions'}, copyButton('payload', () => bytes.textOf(content) ?? bytes.hex(content), 'small'), h('a', {class: 'button small', href: message}, 'Show in the topic'))],
+    facts([
+      job.key !== undefined && ['Key', h('span', {class: 'verbatim'}, valueText(job.key))],
+      job.id !== undefined && ['Message ID', h('span', {class: 'verbatim'}, job.id)],
+      job.time !== undefined && ['Stored', format.isoTime(job.time)],
+      job.due !== undefined && ['Due', format.isoTime(job.due)],
+      job.content_type !== undefined && ['Content type', h('span', {class: 'verbatim'}, job.content_type)],
+      job.moved && ['Moved', 'to the dead letter topic'],
+    ]),
+    job.headers !== undefined && userHeaders(headersOf({event: job})),
+  );
+}
