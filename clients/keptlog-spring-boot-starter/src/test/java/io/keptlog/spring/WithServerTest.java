@@ -195,6 +195,27 @@ class WithServerTest extends WithServer {
                 .containsAllEntriesOf(Map.of("lease", "7s", "start", "first", "paused", "true"));
     }
 
+    @Test
+    void theTemplateAsksForTheConfiguredDurability() {
+        client.admin().createTopic("shop", "fast", 1, Map.of("durability", "replicated"));
+
+        application()
+                .withPropertyValues("keptlog.client.producer.durability=persisted")
+                .run(context -> assertThat(context.getBean(KeptlogTemplate.class)
+                                .send("shop", "fast", "text")
+                                .join()
+                                .durability())
+                        .isEqualTo(Durability.PERSISTED));
+        // This server has no archive.
+        application()
+                .withPropertyValues("keptlog.client.producer.durability=archived")
+                .run(context -> assertThat(
+                                context.getBean(KeptlogTemplate.class).send("shop", "fast", "text"))
+                        .failsWithin(PATIENCE)
+                        .withThrowableThat()
+                        .withMessageContaining("archive"));
+    }
+
     static class Slow {
         final BlockingQueue<String> started = new LinkedBlockingQueue<>();
         final CountDownLatch mayEnd = new CountDownLatch(1);
