@@ -42,6 +42,7 @@ final class ClaimMachine {
     static final long LEASES_BEGIN_MILLIS = 60_000;
 
     private static final String LEASE_RAN_OUT = "the lease ran out";
+    private static final String REASON_NOT_KEPT = "the reason was not kept, because memory was short";
     private static final int LISTED_MAX = 10;
     private static final int DECIDED_AT_ONCE_MAX = 5_000;
     private static final double JITTER = 0.2;
@@ -122,7 +123,7 @@ final class ClaimMachine {
         }
         now = time;
         options = current;
-        intake.advance(time, current, shortOfMemory);
+        intake.advance(time, current, shortOfMemory, setByMillis < -CLOCK_SET_MILLIS);
         if (window.nextDueMillis() <= now.wallMillis()) {
             change(new Change.Due(now.wallMillis()));
         }
@@ -375,11 +376,11 @@ final class ClaimMachine {
 
     private Marked released(Job job, ClaimCall.Release call, double jitter) {
         if (call.outcome() == Outcome.REJECT) {
-            return dead(job, Objects.requireNonNullElse(call.reason(), "rejected"));
+            return dead(job, reason(call, "rejected", options.blocks()));
         }
         boolean counts = call.outcome() == Outcome.RETRY;
         if (counts && job.deliveries >= options.maxDeliveries()) {
-            return dead(job, Objects.requireNonNullElse(call.reason(), "the last delivery failed"));
+            return dead(job, reason(call, "the last delivery failed", options.blocks()));
         }
         long backoffMillis = (long) (jitter
                 * Math.min(
@@ -390,11 +391,13 @@ final class ClaimMachine {
                 ? Math.max(minDelayMillis, backoffMillis)
                 : Objects.requireNonNullElse(call.delayMillis(), counts ? backoffMillis : 0L);
         return waiting(
-                job,
-                counts ? job.deliveries : job.deliveries - 1,
-                job.alone,
-                pauseMillis,
-                Objects.requireNonNullElse(call.reason(), ""));
+                job, counts ? job.deliveries : job.deliveries - 1, job.alone, pauseMillis, reason(call, "", true));
+    }
+
+    /** @param stays whether the job cannot be given up for memory. A million reasons that differ would take more than all else */
+    private String reason(ClaimCall.Release call, String otherwise, boolean stays) {
+        String reason = call.reason();
+        return reason == null ? otherwise : stays && intake.isMemoryShort() ? REASON_NOT_KEPT : reason;
     }
 
     /** Takes the later jobs of the same keys from the claim, uncounted: they must wait for those that come again. */

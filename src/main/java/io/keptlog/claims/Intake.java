@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 final class Intake {
     /** Unfinished jobs that a group keeps in one partition. At this limit, new messages wait and the others go on. */
     static final int JOBS_MAX = 20_000_000;
-    /** A group can always have this many, however short the memory is. */
+    /** A group can always have this many, however short the memory is, besides its moved dead letters. */
     static final int JOBS_MIN = 128;
     /** For brokers of an earlier release, which keep an object for each; and where no later job can overtake. */
     static final int SHORT_WINDOW = 100_000;
@@ -44,11 +44,12 @@ final class Intake {
         this.now = now;
     }
 
-    void advance(Now time, GroupOptions current, boolean shortOfMemory) {
+    /** @param clockSetBack if so, a delay that was worked out from an append time would last too long */
+    void advance(Now time, GroupOptions current, boolean shortOfMemory, boolean clockSetBack) {
         now = time;
         options = current;
         memoryShort = shortOfMemory;
-        if (options.delayMillis() != state.delayMillis()) {
+        if (options.delayMillis() != state.delayMillis() || (clockSetBack && options.delayMillis() > 0)) {
             changes.make(new Change.Unread(0, options.delayMillis()), now);
             delayedUntilMillis = 0;
         }
@@ -88,7 +89,7 @@ final class Intake {
         if (!changes.storesJobs() && read >= SHORT_WINDOW) {
             return Limit.UPGRADE;
         }
-        return memoryShort && read >= JOBS_MIN ? Limit.MEMORY : null;
+        return memoryShort && read - window.count(Tally.MOVED) >= JOBS_MIN ? Limit.MEMORY : null;
     }
 
     private int readJobs() {
@@ -100,7 +101,8 @@ final class Intake {
         if (limit() != null) {
             return 0;
         }
-        return (memoryShort ? JOBS_MIN : changes.storesJobs() ? JOBS_MAX : SHORT_WINDOW) - readJobs();
+        return (memoryShort ? JOBS_MIN + window.count(Tally.MOVED) : changes.storesJobs() ? JOBS_MAX : SHORT_WINDOW)
+                - readJobs();
     }
 
     /** Whether reading on can find something to claim. */
@@ -263,9 +265,13 @@ final class Intake {
         return first != null;
     }
 
-    /** Whether moved dead letters, which nobody is obliged to retry or skip, are what keeps new messages out. */
-    boolean isFullOfMoved() {
-        return window.count(Tally.MOVED) > readJobs() / 2 && limit() != null;
+    /** Whether most jobs are moved dead letters, which nobody is obliged to retry or skip. */
+    boolean isMostlyMoved() {
+        return window.count(Tally.MOVED) > Math.max(JOBS_MIN, readJobs() / 2);
+    }
+
+    boolean isMemoryShort() {
+        return memoryShort;
     }
 
     /** @return how many of the oldest were forgotten; their copies stay */

@@ -593,8 +593,10 @@ final class PartitionClaims {
                 && stored.machine.state().window.count(Tally.ALL)
                         > stored.machine.state().window.count(Tally.IN_PLACE);
         large = stored != null && stored.recordBytes() > IDLE_RECORDS_MAX_BYTES && hasManyJobs(stored);
-        canGiveUp = stored != null && hasManyJobs(stored) && stored.machine.intake.rereadable() > 2 * Intake.JOBS_MIN;
-        fullOfMoved = stored != null && hasCopies && stored.machine.intake.isFullOfMoved();
+        boolean mostlyMoved = stored != null && stored.machine.intake.isMostlyMoved();
+        canGiveUp = mostlyMoved
+                || (stored != null && hasManyJobs(stored) && stored.machine.intake.rereadable() > 2 * Intake.JOBS_MIN);
+        fullOfMoved = stored != null && mostlyMoved && stored.machine.intake.limit() == Intake.Limit.JOBS;
         mustPause = stored != null && stored.machine.mustPause();
     }
 
@@ -606,7 +608,9 @@ final class PartitionClaims {
 
     boolean needsTick() {
         Group group = group(environment.catalog().state());
+        // A large group is never over, so only a tick notices that its partition has moved.
         return group == null
+                || large
                 || isOver(group)
                 || nextExpiryMillis <= nowMillis()
                 || needsFollowUp(group)
@@ -619,9 +623,9 @@ final class PartitionClaims {
 
     private void makeRoom(Deadline deadline) {
         step(Caller.LOOKER, deadline, machine -> {
-            if (machine.intake.isFullOfMoved()) {
+            if (machine.intake.isMostlyMoved() && mustMakeRoom()) {
                 LOG.warn(
-                        "A group has no room for new messages, and forgets its oldest moved dead letters. They stay in their topic, but"
+                        "A group must make room, and forgets its oldest moved dead letters. They stay in their topic, but"
                                 + " can no longer be retried: partition={} group={} messages={}",
                         ref(),
                         groupId,

@@ -134,6 +134,32 @@ class ParkedJobsTest {
     }
 
     @Test
+    void aDelayDoesNotGrowWhenTheWallClockIsSetBack() {
+        given("delayMillis", 10_000L);
+        node.produce("a");
+        assertThat(node.claim(1).isEmpty()).isTrue();
+        node.wallMillis -= 24 * HOUR;
+        node.passes(10_001);
+        assertThat(node.claim(1).offsets()).containsExactly(0);
+    }
+
+    @Test
+    void longReasonsCannotExceedTheMemory() {
+        given("backoffMillis", HOUR);
+        node.memoryBytes = 400_000;
+        node.restart(false);
+        produce(2_000, 0, i -> null);
+        node.release(node.claim(1_000), RETURN);
+        for (Grant claim = node.claim(1); !claim.isEmpty(); claim = node.claim(1)) {
+            String reason = Long.toHexString(claim.token()).repeat(15);
+            node.call(new ClaimCall.Release(USER, claim.token(), RETRY, null, null, reason, null));
+        }
+        List<Listed> retrying = node.list(all(JobState.RETRYING));
+        assertThat(retrying.getFirst().reason()).hasSizeGreaterThan(200);
+        assertThat(retrying.getLast().reason()).contains("memory was short");
+    }
+
+    @Test
     void aPauseKeepsItsLengthWhenTheWallClockIsSet() {
         given("backoffMillis", 10_000L);
         node.produce("a");
