@@ -3,7 +3,7 @@
 #
 #   checks/long.sh [MINUTES]     so long for each part that can be as long as you like: histories, the chaos of a cluster, requests nobody thought of (default 30)
 #
-# It also runs the attacks on a small server. With the default it takes about two hours.
+# It also runs the attacks on a small server, and all features at once in 512 MiB for twice MINUTES. With the default it takes about three hours.
 # Kills, power cuts, failing syncs and full disks need root; see checks/faults.sh.
 # The runbooks need JAVA_HOME, and compose.yaml needs Docker. Goes on after a failure, and
 # names at the end what has failed.
@@ -21,6 +21,7 @@ mvn -B -ntp -q -Pquick package -DskipTests || exit 1
 try mvn -B -ntp -Pci verify -Dincluded.tags=release -Dexcluded.tags=never
 try mvn -B -ntp -Pci verify -Dtest=NoSuch -Dsurefire.failIfNoSpecifiedTests=false -Dit.test=SoakIT -Dsoak.seconds=$((minutes * 20))
 try checks/central.sh
+try bench/scale.sh -Dit.test=MixedRunIT -Dmixed.minutes=$((minutes * 2))
 try checks/iggy.sh
 try checks/histories.sh $((minutes * 60))
 try mvn -B -ntp -Pci verify -Dtest=ClaimHistoryTest -Dclaims.histories=$((minutes * 100)) -Dit.test=JobsUnderKillsIT -Dclaims.jobs=100000 -Dclaims.kills=5
