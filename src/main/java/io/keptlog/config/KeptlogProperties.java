@@ -86,7 +86,7 @@ public record KeptlogProperties(
      *
      * @param maxReaders concurrent readers; keep it below server.tomcat.max-connections, so that writers can connect; absent = depends on
      *     the heap
-     * @param maxReadersPerUser concurrent readers of one user; absent = nine tenths of the default of maxReaders
+     * @param maxReadersPerUser concurrent readers of one user; absent = fifteen sixteenths of the default of maxReaders
      * @param heartbeat longest silence of an event stream
      * @param stallTimeout a reader that does not take any data for this long is disconnected
      */
@@ -344,7 +344,7 @@ public record KeptlogProperties(
     record HeapShares(HeapBudget heap, OpenFileLimit openFiles, boolean tls) {
         private static final int CONNECTIONS_MIN = 64;
         /** This part of the connections' share is left for requests when all readers wait. */
-        private static final int BUSY_PART = 8;
+        private static final int BUSY_PART = 12;
 
         /** For request bodies being processed: their share, but at least enough for the largest body. */
         long bodyBytes(long largestBodyBytes) {
@@ -379,7 +379,7 @@ public record KeptlogProperties(
 
         /** One user can never take all of them. */
         int liveReadersPerUser() {
-            return Math.min(LIVE_READERS_PER_USER_DEFAULT, liveReaders() * 9 / 10);
+            return Math.min(LIVE_READERS_PER_USER_DEFAULT, liveReaders() * 15 / 16);
         }
     }
 }

@@ -20,16 +20,16 @@ public record HeapBudget(long heapBytes, boolean broker) {
     /** The uses of the heap, each with its percentage of what the server itself leaves. Both columns add up to 100. */
     public enum Share {
         /** Open connections, with their requests and their waiting clients. */
-        CONNECTIONS(43, 22),
+        CONNECTIONS(47, 22),
         /** Request bodies that are being processed. */
-        BODIES(14, 14),
+        BODIES(13, 14),
         /** Arrays that are kept for later requests. */
-        POOLED_ARRAYS(3, 3),
+        POOLED_ARRAYS(2, 3),
         /** The state of all groups that claim. */
         CLAIMS(26, 14),
-        IDEMPOTENCY_KEYS(7, 7),
+        IDEMPOTENCY_KEYS(6, 6),
         /** The consumer offsets of a single node. */
-        OFFSETS(3, 0),
+        OFFSETS(2, 0),
         /** Messages that were inflated, or fetched from another machine, and that their readers have not taken yet. */
         UNREAD_MESSAGES(3, 6),
         /** The cache of inflated blocks. */
@@ -41,7 +41,7 @@ public record HeapBudget(long heapBytes, boolean broker) {
         /** Entries that bookies have not confirmed yet. */
         PENDING_ENTRIES(0, 12),
         /** The partitions that a broker owns. Nothing enforces this share. */
-        PARTITIONS(0, 9);
+        PARTITIONS(0, 10);
 
         private final int nodePercent;
         private final int brokerPercent;

@@ -28,6 +28,8 @@ import org.springframework.http.HttpHeaders;
  */
 final class AdmissionFilter extends HttpFilter {
     private static final String NDJSON = "application/x-ndjson";
+    /** Such a body is part of the price of its request. Otherwise each claim that waits with <code>{}</code> would keep 32 KiB from writers. */
+    private static final int FREE_BODY_BYTES = 16;
 
     private final HttpSettings settings;
     private final AccessControl access;
@@ -145,9 +147,10 @@ final class AdmissionFilter extends HttpFilter {
         }
         // A body of unknown length can be as large as the maximum.
         long held = RequestBudget.heldBy(declared < 0 ? bounds.maxBytes() : declared);
+        boolean free = !produce && declared >= 0 && declared <= FREE_BODY_BYTES;
         return new Admitted(
                 new BoundedRequest(request, new SizeAndSpeed(bounds, System::nanoTime)),
-                caller == null ? null : budget.take(caller.share(), held, produce));
+                caller == null || free ? null : budget.take(caller.share(), held, produce));
     }
 
     private Bounds boundsOf(@Nullable Caller caller, boolean produce) {

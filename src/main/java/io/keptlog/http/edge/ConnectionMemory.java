@@ -18,7 +18,7 @@ public final class ConnectionMemory {
     /** In addition for TLS: its engine and two buffers for records. */
     public static final int TLS_BYTES = 48 << 10;
     /** In addition for a waiting poll or claim, or an event stream. */
-    public static final int WAITING_BYTES = 28 << 10;
+    public static final int WAITING_BYTES = 35 << 10;
     /** In addition from the first byte of a request to the last of its reply, except while it waits. Bodies have their own share. */
     public static final int BUSY_BYTES = 116 << 10;
 

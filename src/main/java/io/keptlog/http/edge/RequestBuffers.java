@@ -32,6 +32,9 @@ final class RequestBuffers {
     /** A reply that fits gets a Content-Length. At most 16 times {@link #CHARS}, or Tomcat drops it after each request. */
     private static final int REPLY_BYTES = 8 << 10;
 
+    /** A reader of the body works with so few, only slower. */
+    private static final int BODY_CHARS_MAX = 64;
+
     private static final byte[] NO_BYTES = {};
 
     private static final VarHandle BODY_CHARS = field(InputBuffer.class, "cb");
@@ -76,7 +79,7 @@ final class RequestBuffers {
         input = (Http11InputBuffer) head.getInputBuffer();
         body = request.buffer();
         reply = response.buffer();
-        BODY_CHARS.set(body, CharBuffer.allocate(CHARS).limit(0));
+        BODY_CHARS.set(body, CharBuffer.allocate(BODY_CHARS_MAX).limit(0));
         reply.setBufferSize(REPLY_BYTES);
     }
 
