@@ -44,7 +44,7 @@ class ContainerIT {
     private static final long MIB = 1 << 20;
     private static final long LIMIT = 512 * MIB;
     /** What cannot be taken back must leave this for pages of files, or reading becomes slow. */
-    private static final long FOR_FILES = 64 * MIB;
+    private static final long FOR_FILES = 16 * MIB;
 
     private static final int GIBIBYTES = Integer.getInteger("container.gib", 1);
     private static final int BATCH = 1000;

@@ -3,6 +3,7 @@ package io.keptlog.http.edge;
 
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.FreeList;
+import io.keptlog.domain.HeapBudget;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -28,12 +29,14 @@ public final class ConnectionMemory {
     private static final int SOCKET_WRITE_BYTES = 32 << 10;
     /** The same for a few requests at a time, which makes long replies faster. */
     private static final int SOCKET_WRITE_LARGE_BYTES = 128 << 10;
-    /** Buffers of each kind that are kept for later requests. */
+    /** They are outside the heap, where a small container has little room. */
+    private static final int LARGE_MAX = Math.clamp(HeapBudget.ofNode().heapBytes() / (16 << 20), 1, 128);
+    /** The other buffers that are kept for later requests. */
     private static final int KEPT_MAX = 64;
 
     private final Kibibytes free;
     private final FreeList<SocketBufferHandler> ordinary = new FreeList<>(KEPT_MAX);
-    private final FreeList<SocketBufferHandler> large = new FreeList<>(KEPT_MAX);
+    private final FreeList<SocketBufferHandler> large = new FreeList<>(LARGE_MAX);
     private final AtomicInteger largeInUse = new AtomicInteger();
 
     /** @param bytes for busy and waiting connections together */
@@ -84,7 +87,7 @@ public final class ConnectionMemory {
     /** @param tls it copies each record anyway, and gains nothing from large buffers */
     SocketBufferHandler lend(boolean tls) {
         if (!tls) {
-            if (largeInUse.incrementAndGet() <= KEPT_MAX) {
+            if (largeInUse.incrementAndGet() <= LARGE_MAX) {
                 SocketBufferHandler kept = large.poll();
                 return kept != null ? kept : new LargeBuffers();
             }
