@@ -66,7 +66,7 @@ class InboxTest extends EventsFixture {
     @Test
     void theSendersQueryCredentialsAndKeptlogHeadersChangeNothing() {
         String path = inbox("{'name': 'hook', 'keep_headers': ['X-Original-URI']}");
-        String query = "split=lines&key=k&ack=none&a[b]={c|d}&bad=%zz";
+        String query = "split=lines&key=k&ack=none&a[b]={c|d}&e=<\"\\>&bad=%zz";
         post(
                         path + "/v1/logs?" + query + "&access_token=hush",
                         "one\ntwo",

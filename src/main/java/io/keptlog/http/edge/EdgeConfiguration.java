@@ -96,7 +96,7 @@ public class EdgeConfiguration implements WebMvcConfigurer {
                 connector.setEncodedSolidusHandling(keep);
                 connector.setEncodedReverseSolidusHandling(keep);
                 // Browsers and many webhooks do not escape these, and nobody can make them.
-                connector.setProperty("relaxedQueryChars", "[]{}|^`");
+                connector.setProperty("relaxedQueryChars", "[]{}|^`\"<>\\");
                 // A form is an event like any other body, not a source of parameters.
                 connector.setParseBodyMethods("");
                 if (connector.getProtocolHandler() instanceof HttpProtocol fair) {
