@@ -4,6 +4,7 @@ package io.keptlog.client;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.util.concurrent.Uninterruptibles;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -353,6 +354,29 @@ class ClientWorkerTest extends ClientFixture {
         assertThat(company)
                 .filteredOn(together -> together.contains("killer") || together.contains("neighbour"))
                 .containsExactlyInAnyOrder(List.of("killer"), List.of("neighbour"));
+    }
+
+    /** As a handler that reads from a socket. Its second delivery hangs too, while it runs alone. */
+    @Test
+    void aHandlerThatIgnoresItsTimeoutHoldsOnlyItsOwnThread() {
+        client.admin().createGroup(stream, TOPIC, GROUP, Map.of("backoff", "1ms", "max_deliveries", "2"));
+        store("hangs");
+        worker().concurrency(3)
+                .lease(Duration.ofSeconds(3))
+                .handlerTimeout(Duration.ofMillis(200))
+                .start(event -> {
+                    see(event);
+                    if (event.text().equals("hangs")) {
+                        Uninterruptibles.awaitUninterruptibly(release);
+                    }
+                });
+        try {
+            until(() -> seen.contains("hangs/2"));
+            store("next");
+            until(() -> seen.contains("next/1"));
+        } finally {
+            release.countDown();
+        }
     }
 
     @Test

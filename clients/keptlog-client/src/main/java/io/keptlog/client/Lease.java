@@ -11,6 +11,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +26,7 @@ final class Lease implements AutoCloseable {
     private final ScheduledExecutorService timer;
     private final Executor extensions;
     private final Outage outage;
+    private final Consumer<Thread> onInterrupt;
     private final String claimPath;
     private final long intervalMillis;
     private final Backoff backoff = new Backoff();
@@ -42,18 +44,23 @@ final class Lease implements AutoCloseable {
         CLOSED
     }
 
-    /** @param extensions runs each at once, on a thread of its own, so that a stalled partition delays no other lease and no timeout */
+    /**
+     * @param extensions runs each at once, on a thread of its own, so that a stalled partition delays no other lease and no timeout
+     * @param onInterrupt gets the thread whose handler should stop
+     */
     Lease(
             Connection connection,
             ScheduledExecutorService timer,
             Executor extensions,
             Outage outage,
+            Consumer<Thread> onInterrupt,
             String claimPath,
             long leaseMillis) {
         this.connection = connection;
         this.timer = timer;
         this.extensions = extensions;
         this.outage = outage;
+        this.onInterrupt = onInterrupt;
         this.claimPath = claimPath;
         this.intervalMillis = leaseMillis / EXTENSIONS_PER_LEASE;
     }
@@ -122,6 +129,7 @@ final class Lease implements AutoCloseable {
             state = why;
             if (handler != null) {
                 handler.interrupt();
+                onInterrupt.accept(handler);
             }
         }
     }

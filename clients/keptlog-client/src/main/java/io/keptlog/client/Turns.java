@@ -2,6 +2,8 @@
 package io.keptlog.client;
 
 import java.time.Duration;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
@@ -26,7 +28,7 @@ final class Turns {
     /** Threads that are between the start of a claim and its last reply. */
     private int active;
     /** Those of them that may call the handler. */
-    private int handling;
+    private final Set<Thread> handling = new HashSet<>();
 
     /** Waits until this thread may claim. Unless it returns false, because the worker has stopped, {@link #end} must follow. */
     boolean begin() throws InterruptedException {
@@ -67,7 +69,9 @@ final class Turns {
                 awaitTheOthers();
             }
             boolean allowed = mayStart();
-            handling += allowed ? 1 : 0;
+            if (allowed) {
+                handling.add(Thread.currentThread());
+            }
             return allowed;
         } finally {
             lock.unlock();
@@ -77,8 +81,8 @@ final class Turns {
     private void awaitTheOthers() throws InterruptedException {
         long leftNanos = alone == null ? REQUESTS_MAX.toNanos() : 0;
         alone = Thread.currentThread();
-        // The handlers' own timeout limits this wait.
-        while (handling > 0 && mayStart()) {
+        // At its timeout a handler is abandoned, which limits this wait.
+        while (!handling.isEmpty() && mayStart()) {
             fewerBusy.await();
         }
         while (active > 1 && mayStart() && leftNanos > 0) {
@@ -87,7 +91,17 @@ final class Turns {
     }
 
     void endHandling() {
-        change(fewerBusy, () -> handling--);
+        change(fewerBusy, () -> handling.remove(Thread.currentThread()));
+    }
+
+    /** No other thread waits for this one's handler any more. It was interrupted, but may never return. */
+    void abandon(Thread handler) {
+        changeForAll(() -> {
+            handling.remove(handler);
+            if (handler.equals(alone)) {
+                alone = null;
+            }
+        });
     }
 
     /** Lets the other threads go on. A thread stays alone until it gets an ordinary claim or none, so that they are stopped once for a series. */

@@ -164,7 +164,8 @@ public final class Worker implements AutoCloseable {
             // A server that shuts down answers at once.
             return System.nanoTime() - startNanos < CLAIM_WAIT.toNanos() / 2 ? backoff.nextMillis(null) : 0;
         }
-        try (var lease = new Lease(connection, timer, extensions, outage, claim.path, claim.leaseMillis)) {
+        try (var lease =
+                new Lease(connection, timer, extensions, outage, turns::abandon, claim.path, claim.leaseMillis)) {
             leases.add(lease);
             try {
                 lease.start();
