@@ -34,9 +34,9 @@ import org.springframework.stereotype.Component;
 class InboxRoute implements SecretRoute {
     private static final String QUERY_HEADER = "keptlog-query";
     private static final String PATH_HEADER = "keptlog-path";
-    /** CloudEvents and OAuth send {@code access_token}; the other names are common. */
-    private static final Pattern CREDENTIAL = Pattern.compile("(?i)((?:^|&)(?:(?:access|auth|api)[-_]?token|token"
-            + "|api[-_]?key|(?:client[-_]?)?secret|password|auth|authorization)=)[^&]++");
+    /** CloudEvents and OAuth send {@code access_token}; others send {@code webhook_secret}, {@code hub.verify_token} and the like. */
+    private static final Pattern CREDENTIAL = Pattern.compile("(?i)((?:^|&)(?:[^&=]*(?:token|secret|passw(?:or)?d"
+            + "|(?:api|access|secret)[-_]?key)|auth|authorization)=)[^&]++");
 
     private final InboxAccess access;
     private final InboxActivity activity;
@@ -91,13 +91,17 @@ class InboxRoute implements SecretRoute {
         List<Header> added = new ArrayList<>();
         String query = request.getQueryString();
         if (query != null && !query.isEmpty()) {
-            added.add(header(QUERY_HEADER, CREDENTIAL.matcher(query).replaceAll("$1***"), response));
+            added.add(header(QUERY_HEADER, withoutCredentials(query), response));
         }
         if (below.length() > 1) {
             added.add(header(PATH_HEADER, below, response));
         }
         Runnable check = resources.afterWaits(request, at, AccessControl::sendMessages);
         sender.serveInbox(at, inbox.entry().name(), rules(inbox.entry().settings()), added, check, request, response);
+    }
+
+    static String withoutCredentials(String query) {
+        return CREDENTIAL.matcher(query).replaceAll("$1***");
     }
 
     /** @throws KeptlogException BAD_REQUEST */
