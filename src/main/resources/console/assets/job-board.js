@@ -59,6 +59,7 @@ export function jobBoard({frame, at, group, query, signal}, changed) {
   /** Where each page up to the present one begins. */
   const starts = [undefined];
   let rows = null;
+  let shown = '';
   let nextStart;
   let newest = 0;
 
@@ -92,9 +93,14 @@ export function jobBoard({frame, at, group, query, signal}, changed) {
     const next = jobs.length === 0 ? null : jobRows(frame, choice.state, jobs, {keyLink: (key) => address({key}), selectable: verbs.length > 0});
     const nothing = cursor !== undefined ? 'Nothing found so far. The next page goes on searching.' : `No ${choice.state} jobs${searching ? ' match' : ''}.`;
     const content = next?.element ?? h('p', {class: 'no-jobs'}, nothing);
-    if (forced || rows === null || content.textContent !== list.textContent) {
-      rows = next;
+    const listed = JSON.stringify(jobs.map((job) => ({...job, base64: job.base64?.length})));
+    if (forced || rows === null || listed !== shown) {
+      [rows, shown] = [next, listed];
       refill(list, content);
+    } else {
+      // Only the times have moved on.
+      const times = content.querySelectorAll('time');
+      list.querySelectorAll('time').forEach((time, i) => update(time, times[i].textContent));
     }
     decisions.hidden = jobs.length === 0 && cursor === undefined;
     nextStart = cursor;

@@ -67,7 +67,7 @@ class ConsoleJobsIT extends ConsoleFixture {
         client.post(topic + "/consumer-groups", "{'name': 'billing', 'options': {'max_deliveries': 3, 'lease': '1h'}}")
                 .expect(200);
         send("", 400, i -> i % 10 == 0 ? "NO" : i % 50 == 5 ? "FR" : i % 100 == 7 ? "IE" : i % 60 == 9 ? "ES" : "DE");
-        work();
+        workUntilLagIs(DEAD + 7);
         send("&deliver_after=3d", 120, i -> "DE");
         String behindDeadOnes = IntStream.range(0, 4)
                 .mapToObj(i -> order(nextOrder++, 48_210 + 10 * i, "DE"))
@@ -89,7 +89,8 @@ class ConsoleJobsIT extends ConsoleFixture {
                                     + ".filter((tile) => parseFloat(tile.textContent) > 0).length")
                             .equals(2L);
         });
-        send("", 30, i -> "DE");
+        workUntilLagIs(DEAD + 7 + 4);
+        send("&partition_id=0", 30, i -> "DE");
         client.post(group + "/claims?max_messages=8&wait=10s", "").expect(200);
         browser.find(".tabs a", "Running 8");
         browser.window(1280, 800);
@@ -101,9 +102,9 @@ class ConsoleJobsIT extends ConsoleFixture {
 
     private void pagesAndKeepsASelection() {
         awaitJobs(25);
-        browser.button("Next");
+        browser.button(".pager", "Next");
         browser.awaitText(".pager", "Page 2");
-        browser.button("Next");
+        browser.button(".pager", "Next");
         awaitJobs(2);
         browser.click("input[aria-label^='Select all']");
         client.put(group, "{'options': {'paused': true}}").expect(204);
@@ -194,6 +195,15 @@ class ConsoleJobsIT extends ConsoleFixture {
         return "{\"order\":" + number + ",\"total\":" + (12 + random.nextInt(300)) + "." + (10 + random.nextInt(90))
                 + ",\"country\":\"" + country + "\",\"customer\":\"c-" + (10_000 + firstOrder * 7_919L % 89_989)
                 + "\"}\n";
+    }
+
+    /** Also waits for retries that are not due yet. */
+    private void workUntilLagIs(int jobs) {
+        Await.until("a lag of " + jobs, Duration.ofMinutes(2), () -> {
+            work();
+            Reply now = client.get(group);
+            return now.number("/lag_messages") == jobs && now.number("/dead") == DEAD;
+        });
     }
 
     /** Until nothing can be claimed. The country decides what happens to an order. */
