@@ -260,6 +260,90 @@ class StandbyTest {
         assertThat(Machine.restored(store.copy(), WITH_LOSS)).isEqualTo(takenOver(WITH_LOSS));
     }
 
+    /** Of commit 2. Commit 3 adds frames to the same segment of topic 2. */
+    private Instant momentWithinASegment() throws IOException {
+        machine.node.create(Durability.REPLICATED, machine.random, 1 << 20);
+        machine.append(2, 3);
+        machine.commit();
+        Instant early = machine.now.get();
+        machine.append(2, 10);
+        machine.commit();
+        return early;
+    }
+
+    @Test
+    void whatItHadAtTheFenceIsNotTakenForTheHeirsHistory() throws IOException {
+        Instant early = momentWithinASegment();
+        store.trouble = (request, done) -> {
+            if (done && request.equals("PUT " + Commit.key(4))) {
+                store.heal();
+                standby.catchUp();
+            }
+        };
+        somebodyElseTakesOver(early);
+        assertThat(standby.status().commit()).isEqualTo(4);
+        machine.append(2, 30);
+        Machine.Contents last = machine.commit();
+
+        assertThat(takenOver(TAKE_OVER)).isEqualTo(last);
+    }
+
+    @Test
+    void anAbandonedHistoryIsCutOffDurablyBeforeTheRestCountsAsTheHeirs() throws IOException {
+        Instant early = momentWithinASegment();
+        standby.close();
+        var faults = new FaultyFiles(disk);
+        standby = Standby.open(store, faults, Machine.DATA, Standby.UNSAVED_MAX_BYTES, nanos::get);
+        standby.catchUp();
+        somebodyElseTakesOver(early);
+        faults.clearEvents();
+        standby.catchUp();
+
+        assertThat(faults.events())
+                .filteredOn(event -> event.path().toString().contains("topics/2/"))
+                .map(event -> event.call() + " "
+                        + event.path().getFileName().toString().replaceAll("^0+|-.*", ""))
+                .containsSubsequence("TRUNCATE .log", "SYNC .log", "CREATE from");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void anInterruptedTakeOverHasWhatAnotherHeirArchivedMeanwhile(boolean interruptedAgain) throws IOException {
+        standby.close();
+        machine.append(0, 3);
+        machine.commit();
+        var faults = new FaultyFiles(disk);
+        faults.fail(Call.WRITE, path -> path.toString().endsWith(".log"), 1, () -> new IOException("EIO"));
+        assertThatThrownBy(() -> Machine.restore(store, faults, TAKE_OVER)).hasMessage("EIO");
+        somebodyElseTakesOver(null);
+        machine.append(0, 2);
+        Machine.Contents last = machine.commit();
+        if (interruptedAgain) {
+            faults.fail(Call.WRITE, path -> path.endsWith("plan.new"), 1, () -> new IOException("EIO"));
+            assertThatThrownBy(() -> Machine.restore(store, faults, TAKE_OVER)).hasMessage("EIO");
+        }
+
+        Machine.restore(store, disk, TAKE_OVER);
+        assertThat(Machine.opened(disk, false)).isEqualTo(last);
+        try (var heir = new Machine(store, disk)) {
+            heir.append(0, 1);
+            assertThat(heir.commit()).isEqualTo(Machine.restored(store));
+        }
+    }
+
+    @Test
+    void aTakeOverKeepsTheStandbysCommitWhenTheArchivesCopyOfItIsDamaged() throws IOException {
+        machine.append(0, 3);
+        Machine.Contents last = machine.commit();
+        standby.close();
+        standby = open(disk);
+        standby.catchUp();
+        store.damage(Commit.key(2));
+
+        assertThat(takenOver(TAKE_OVER)).isEqualTo(last);
+        assertThat(Machine.restored(store)).isEqualTo(last);
+    }
+
     @Test
     void aTakeOverCanGoBackToAnEarlierMoment() throws IOException {
         machine.append(0, 5);

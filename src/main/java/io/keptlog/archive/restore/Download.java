@@ -2,6 +2,7 @@
 package io.keptlog.archive.restore;
 
 import io.keptlog.archive.format.ArchivedLog;
+import io.keptlog.archive.format.Commit;
 import io.keptlog.archive.format.DamagedArchiveException;
 import io.keptlog.archive.format.DataObject;
 import io.keptlog.archive.format.Manifest;
@@ -61,8 +62,17 @@ final class Download implements AutoCloseable {
         this.threads = Math.clamp(Runtime.getRuntime().maxMemory() / THREAD_BYTES, 1, store.parallelism());
     }
 
+    /**
+     * Commits with the same history have the same frames in the same places. The lineage alone does not say so: the fence of a take-over has the
+     * heir's lineage and the old server's frames, and the commit after it may go back to an earlier moment.
+     */
+    static String history(Commit.Header header) {
+        return header.lineage() + " " + header.lineageStart();
+    }
+
     /** Makes room for the frames of these logs, and deletes all other partitions. */
-    void aimAt(List<ArchivedLog> logs, String ofLineage) throws IOException {
+    void aimAt(List<ArchivedLog> logs, Commit.Header commit) throws IOException {
+        String ofLineage = history(commit);
         boolean sameLineage = lineage.equals(ofLineage);
         lineage = ofLineage;
         failed.clear();

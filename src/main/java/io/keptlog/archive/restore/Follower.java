@@ -28,6 +28,10 @@ final class Follower {
         this.known = known;
     }
 
+    Commits.@Nullable State known() {
+        return known;
+    }
+
     /** The commits from the known one on; all of them if the archive has none of those. */
     Commits.Span span() throws IOException {
         Commits.Span later =

@@ -141,6 +141,12 @@ final class LogAssembly implements AutoCloseable {
 
     /** Not synced: without the file, the frames are only on trial again. */
     private void noteOrigin() throws IOException {
+        if (onTrial) {
+            // Otherwise a power cut could bring back the frames that were cut off, as proven ones.
+            for (SegmentAssembly unsealed : segments.tailMap(scan.base()).values()) {
+                unsealed.sync();
+            }
+        }
         if (!files.exists(origin)) {
             files.open(origin, FileLayer.Mode.CREATE_NEW).close();
         }

@@ -127,12 +127,26 @@ public final class Restore {
                     + " Repeat that command, or empty the directory.");
         }
         Commits.Stored stored = commits.readIfIntact(plan.commit());
-        boolean lostOwnership = request.takeOver() && new LineageFile(files, directory.work(), marker).read() == null;
+        boolean lostOwnership = request.takeOver() && !ownsArchive(directory, marker, plan);
         if (stored == null || !stored.hash().equals(plan.hash()) || lostOwnership) {
             return null;
         }
         directory.discardData();
         return new Chosen(plan, commits.state(plan.commit()));
+    }
+
+    /** Whether the archive still ends with the take-over that was made for this plan. No two take-overs have the same epoch. */
+    private boolean ownsArchive(RestoreDirectory directory, ArchiveMarker marker, RestoreDirectory.Plan plan)
+            throws IOException {
+        LineageFile.Content own = new LineageFile(files, directory.work(), marker).read();
+        if (own == null) {
+            return false;
+        }
+        Commits.Stored begun = commits.readIfIntact(own.sent());
+        return begun != null
+                && own.isOwn(begun.hash())
+                && begun.commit().change().summary().epoch() == plan.jump().epoch()
+                && commits.spanFrom(own.sent()).newest() == own.sent();
     }
 
     private Chosen choose(RestoreDirectory directory, ArchiveMarker marker) throws IOException {
@@ -179,6 +193,11 @@ public final class Restore {
         try {
             return follower.state(number);
         } catch (DamagedArchiveException e) {
+            Commits.State known = follower.known();
+            if (known != null && known.header().number() == number && commits.readIfIntact(number) == null) {
+                // A standby has read the commit while it was intact.
+                return known;
+            }
             Commits.State earlier = commits.intactUpTo(commits.span(), number);
             if (earlier == null) {
                 throw new DamagedArchiveException(e.getMessage() + " No earlier moment is intact.", e);
@@ -262,7 +281,7 @@ public final class Restore {
         List<ArchivedLog> logs = wanted(manifest, catalog);
         List<PartitionRef> broken;
         try (var download = new Download(store, files, directory.work(), listener)) {
-            download.aimAt(logs, chosen.state.header().lineage());
+            download.aimAt(logs, chosen.state.header());
             boolean outdated = fetch(download, chosen.state);
             if (outdated && mayBeginAgain && request.wantsNewest() && !request.takeOver()) {
                 return false;
@@ -323,7 +342,7 @@ public final class Restore {
             return false;
         }
         // An heir of an earlier moment has written other frames in the same places.
-        if (newest.header().lineage().equals(state.header().lineage())) {
+        if (Download.history(newest.header()).equals(Download.history(state.header()))) {
             download.fetch(newest.manifest());
         }
         return !download.broken().isEmpty()

@@ -118,9 +118,7 @@ public final class Standby implements Closeable {
 
     private void bringTo(Commits.State state) throws IOException {
         try {
-            download.aimAt(
-                    List.copyOf(state.manifest().logs().values()),
-                    state.header().lineage());
+            download.aimAt(List.copyOf(state.manifest().logs().values()), state.header());
             download.fetch(state.manifest());
             download.save(unsavedMaxBytes);
         } catch (IOException e) {
