@@ -43,9 +43,12 @@ final class DirectoryStore implements ObjectStore {
     private final Path root;
     private final TimedCalls calls;
     private final Naming hardLink;
-    private final FileLayer files = FileLayer.system();
+    private final FileLayer files;
     private final AtomicBoolean swept = new AtomicBoolean();
     private volatile boolean hasLinks;
+
+    /** The key of the latest write that failed or was given up. It may have its name, but not on stable storage. */
+    private volatile @Nullable String inDoubt;
 
     /** Gives a temporary file the name of an object. */
     interface Naming {
@@ -57,6 +60,11 @@ final class DirectoryStore implements ObjectStore {
     }
 
     DirectoryStore(Path root, Duration silence, Naming hardLink) {
+        this(root, silence, hardLink, FileLayer.system());
+    }
+
+    DirectoryStore(Path root, Duration silence, Naming hardLink, FileLayer files) {
+        this.files = files;
         this.root = root;
         this.calls = TimedCalls.toFiles(silence);
         this.hardLink = hardLink;
@@ -91,6 +99,9 @@ final class DirectoryStore implements ObjectStore {
                 throw listed.get() ? new UnreadableObjectException(key, reason(e), e) : e;
             }
         });
+        if (content.isPresent() && key.equals(inDoubt)) {
+            run("write " + key, progress -> syncName(root.resolve(key)));
+        }
         return content.orElse(null);
     }
 
@@ -152,6 +163,15 @@ final class DirectoryStore implements ObjectStore {
 
     /** @return false when the name is taken */
     private boolean write(String key, ByteBuffer content, Naming naming) throws IOException {
+        try {
+            return writeAndSync(key, content, naming);
+        } catch (IOException e) {
+            inDoubt = key;
+            throw e;
+        }
+    }
+
+    private boolean writeAndSync(String key, ByteBuffer content, Naming naming) throws IOException {
         Path target = root.resolve(key);
         return call("write " + key, progress -> {
             sweep();
@@ -166,9 +186,13 @@ final class DirectoryStore implements ObjectStore {
             } finally {
                 Files.deleteIfExists(temporary);
                 // Also for a name that is taken: an earlier try may have ended before this sync.
-                files.syncDirectory(Objects.requireNonNull(target.getParent()));
+                syncName(target);
             }
         });
+    }
+
+    private void syncName(Path object) throws IOException {
+        files.syncDirectory(Objects.requireNonNull(object.getParent()));
     }
 
     private static void fill(Path path, ByteBuffer content, Progress progress) throws IOException {

@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.util.concurrent.Uninterruptibles;
+import io.keptlog.storage.file.FaultyFiles;
+import io.keptlog.storage.file.FileLayer;
+import io.keptlog.storage.file.InterceptedFiles.Call;
 import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Shell;
 import java.io.IOException;
@@ -68,6 +71,22 @@ class DirectoryStoreTest {
         assertThat(flaky.create("data/taken", BYTES)).isFalse();
         assertThat(flaky.create("data/free", BYTES)).isTrue();
         assertThat(store.get("data/free")).isEqualTo(BYTES);
+    }
+
+    /** A commit whose write has failed counts as archived when it can be read. */
+    @Test
+    void anObjectIsNotReturnedWhileItsNameCannotBeSynced() throws IOException {
+        var faults = new FaultyFiles(FileLayer.system());
+        var failing = new DirectoryStore(root, TimedCalls.SILENCE, (from, to) -> Files.createLink(to, from), faults);
+        faults.failFrom(Call.SYNC_DIRECTORY, path -> true, 1, () -> new IOException("EIO"));
+        assertThatThrownBy(() -> failing.create("data/new", BYTES)).hasMessageContaining("EIO");
+
+        assertThatThrownBy(() -> failing.get("data/new"))
+                .isExactlyInstanceOf(IOException.class)
+                .hasMessageContaining("EIO");
+        assertThat(failing.get("data/taken")).isEqualTo(BYTES);
+        faults.heal();
+        assertThat(failing.get("data/new")).isEqualTo(BYTES);
     }
 
     @Test
