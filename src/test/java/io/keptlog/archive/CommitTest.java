@@ -294,6 +294,30 @@ class CommitTest {
     }
 
     @Test
+    void aHoleIsShownForTheTimeToKeepWhateverTheClockDoes() throws IOException {
+        machine.commit();
+        machine.append(0, 100);
+        StoreNode.persist(machine.log(0));
+        machine.log(0).deleteSegments(machine.log(0).status().endOffset() - 10, Gap.Reason.RETENTION);
+        machine.commit();
+
+        machine.pass(Duration.ofDays(365));
+        machine.commit();
+        machine.restart();
+        machine.pass(Duration.ofDays(365));
+        machine.commit();
+        machine.pass(Duration.ofDays(-730));
+        machine.commit();
+        assertThat(machine.committer.confirmed().summary().holes()).hasSize(1);
+
+        for (int hour = 0; hour < Machine.KEEP.toHours(); hour++) {
+            machine.pass(Duration.ofHours(1));
+            machine.commit();
+        }
+        assertThat(machine.committer.confirmed().summary().holes()).isEmpty();
+    }
+
+    @Test
     void aLogThatRetentionHasEmptiedKeepsItsOffsets() throws IOException {
         machine.commit();
         long end = machine.log(0).status().endOffset();

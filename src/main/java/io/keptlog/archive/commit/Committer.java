@@ -99,7 +99,7 @@ public final class Committer implements Closeable {
         open = new Session(
                 lineage,
                 draft,
-                new Reconciler(source, draft, committed.summary().holes(), skippedEnds, settings.keep),
+                new Reconciler(source, draft, committed.summary(), skippedEnds, settings.keep),
                 new Uploader(source, draft, builder, settings.objectBytes / PACKS_PER_OBJECT_MAX),
                 new Repacker(draft, builder));
         checkedMillis = clock.millis();

@@ -29,6 +29,9 @@ final class Reconciler {
     /** The newest are kept. */
     private static final int HOLES_MAX = 100;
 
+    private static final int STEPS_TO_EXPIRY_MIN = 10;
+    private static final Duration LONG_STEP_MIN = Duration.ofMinutes(1);
+
     private static final Logger LOG = LoggerFactory.getLogger(Reconciler.class);
 
     private final Source source;
@@ -37,13 +40,17 @@ final class Reconciler {
     private final List<Manifest.Hole> holes;
     private final Map<Long, Long> skippedEnds;
 
+    /** The moment that the times of the holes were last compared with. */
+    private long agedMillis;
+
     /** @param skippedEnds is kept up to date; see {@link Committer.Confirmed} */
-    Reconciler(Source source, Draft draft, List<Manifest.Hole> holes, Map<Long, Long> skippedEnds, Duration keep) {
+    Reconciler(Source source, Draft draft, Manifest.Summary committed, Map<Long, Long> skippedEnds, Duration keep) {
         this.skippedEnds = skippedEnds;
         this.source = source;
         this.draft = draft;
         this.keep = keep;
-        this.holes = new ArrayList<>(holes);
+        this.holes = new ArrayList<>(committed.holes());
+        this.agedMillis = committed.momentMillis();
     }
 
     List<Manifest.Hole> holes() {
@@ -62,7 +69,7 @@ final class Reconciler {
         skippedEnds
                 .keySet()
                 .retainAll(draft.logs().stream().map(ArchivedLog::copy).collect(Collectors.toSet()));
-        holes.removeIf(hole -> hole.foundMillis() < moment.millis() - keep.toMillis());
+        ageHoles(moment.millis());
         List<LogFiles> usable = new ArrayList<>();
         for (LogFiles files : moment.logs()) {
             PartitionSpec spec = files.spec();
@@ -98,6 +105,17 @@ final class Reconciler {
             usable.add(files);
         }
         return usable;
+    }
+
+    /** A long step between two moments may be a jump of the clock, so it counts only in part, and a step back not at all. The holes move with the rest. */
+    private void ageHoles(long nowMillis) {
+        long step = nowMillis - agedMillis;
+        long uncounted =
+                step - Math.clamp(step, 0, Math.max(LONG_STEP_MIN.toMillis(), keep.toMillis() / STEPS_TO_EXPIRY_MIN));
+        agedMillis = nowMillis;
+        holes.replaceAll(hole ->
+                new Manifest.Hole(hole.ref(), hole.fromOffset(), hole.toOffset(), hole.foundMillis() + uncounted));
+        holes.removeIf(hole -> hole.foundMillis() < nowMillis - keep.toMillis());
     }
 
     private ArchivedLog begin(PartitionSpec spec) {
