@@ -22,6 +22,9 @@ import java.util.stream.Stream;
  * the same state. Not thread-safe.
  */
 final class ClaimState {
+    /** If a record is dated further ahead than this, the wall clock was set back since. */
+    private static final long AHEAD_MAX_MILLIS = 1_000;
+
     final Window window;
     final ClaimTable claims = new ClaimTable();
 
@@ -29,6 +32,7 @@ final class ClaimState {
     private Counts counts = new Counts(0, 0, 0);
     private Totals totals = new Totals(0, 0);
     private long delayMillis;
+    private boolean clockSetBack;
 
     ClaimState(Order order, long floor) {
         this.window = new Window(order, floor);
@@ -44,6 +48,12 @@ final class ClaimState {
                 .toList();
         if (!pages.isEmpty()) {
             window.load(pages, records.getFirst().end());
+            // The record behind the pages has their time.
+            long aheadMillis =
+                    ChangeCodec.decode(records.get(pages.size()).body()).wallMillis() - now.wallMillis();
+            if (aheadMillis > AHEAD_MAX_MILLIS) {
+                window.shiftPauses(-aheadMillis);
+            }
         }
         for (ClaimRecord record : records) {
             // Later pages belong to a snapshot that was cut short, and say nothing new.
@@ -51,6 +61,9 @@ final class ClaimState {
                 continue;
             }
             ChangeCodec.Body body = ChangeCodec.decode(record.body());
+            if (!body.changes().isEmpty()) {
+                state.clockSetBack = body.wallMillis() - now.wallMillis() > AHEAD_MAX_MILLIS;
+            }
             // If the clock was set back, a pause still lasts no longer than its length.
             var then = new Now(now.millis(), Math.min(now.wallMillis(), body.wallMillis()));
             body.changes().forEach(change -> state.apply(change, then));
@@ -64,6 +77,13 @@ final class ClaimState {
             window.extendTo(record.end());
         }
         return state;
+    }
+
+    /** True once, after a replay whose last changes were made at a later time than now. */
+    boolean takeClockSetBack() {
+        boolean setBack = clockSetBack;
+        clockSetBack = false;
+        return setBack;
     }
 
     Guard guard() {

@@ -49,7 +49,8 @@ final class Intake {
         now = time;
         options = current;
         memoryShort = shortOfMemory;
-        if (options.delayMillis() != state.delayMillis() || (clockSetBack && options.delayMillis() > 0)) {
+        boolean setBack = state.takeClockSetBack() || clockSetBack;
+        if (options.delayMillis() != state.delayMillis() || (setBack && options.delayMillis() > 0)) {
             changes.make(new Change.Unread(0, options.delayMillis()), now);
             delayedUntilMillis = 0;
         }
@@ -131,13 +132,13 @@ final class Intake {
                 return null;
             }
         }
-        long dueMillis = deliverAtMillis;
         long ageMillis = now.wallMillis() - appendMillis;
-        if (options.delayMillis() > Math.max(0, ageMillis) && ageMillis > -AHEAD_MAX_MILLIS) {
+        if (options.delayMillis() > 0 && ageMillis <= options.delayMillis() && ageMillis > -AHEAD_MAX_MILLIS) {
             // One more, because the clock is rounded down.
             delayedUntilMillis = appendMillis + options.delayMillis() + 1;
-            dueMillis = Math.max(dueMillis, delayedUntilMillis);
         }
+        // Also a message with a wrong date waits for those before it, or it would pass them in its key.
+        long dueMillis = Math.max(deliverAtMillis, delayedUntilMillis);
         var job = new Job(offset);
         job.read = true;
         job.key = keyHash;
@@ -167,6 +168,7 @@ final class Intake {
         long lost = Math.max(0, gap.toOffset() - Math.max(gap.fromOffset(), window.end()));
         // A dead letter that was moved does not need its original.
         var bounds = LongStream.builder();
+        var unread = new ArrayList<Job>();
         long from = gap.fromOffset();
         for (Job job = window.next(Tally.ALL, from);
                 job != null && job.offset < gap.toOffset();
@@ -178,8 +180,15 @@ final class Intake {
                     bounds.add(from).add(job.offset);
                 }
                 from = job.offset + 1;
+                if (!job.read) {
+                    // Its key cannot be learned any more, and reading must get past it.
+                    var keyless = new Job(job.offset);
+                    keyless.read = true;
+                    unread.add(keyless);
+                }
             }
         }
+        add(unread);
         if (from < gap.toOffset()) {
             bounds.add(from).add(gap.toOffset());
         }

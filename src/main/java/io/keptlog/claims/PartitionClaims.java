@@ -275,6 +275,7 @@ final class PartitionClaims {
 
     private Progress inspect(Deadline deadline) {
         boolean unused = look(
+                Caller.LOOKER,
                 deadline,
                 machine -> machine.intake.backlog() < COUNTED_BACKLOG_MAX
                         && !machine.intake.restIsDelayed()
@@ -293,7 +294,8 @@ final class PartitionClaims {
 
     private JobPage list(ClaimCall.ListJobs call, Deadline deadline) {
         boolean needsLog = JobSearch.needsTheLog(call.choice());
-        boolean more = look(deadline, machine -> needsLog && machine.intake.backlog() < LISTED_BACKLOG_MAX);
+        boolean more =
+                look(Caller.LOOKER, deadline, machine -> needsLog && machine.intake.backlog() < LISTED_BACKLOG_MAX);
         return step(Caller.LOOKER, deadline, machine -> new JobSearch(machine.state(), call.choice())
                         .list(
                                 call.fromOffset(),
@@ -306,12 +308,15 @@ final class PartitionClaims {
     private Decided decide(ClaimCall.Decide call, Deadline deadline) {
         JobChoice choice = call.choice();
         List<Long> offsets = choice.offsets();
+        // A sketch would be dropped before the decision, with all that it has read.
+        Caller caller = call.dryRun() ? Caller.LOOKER : Caller.SERVER;
         boolean more = look(
+                caller,
                 deadline,
                 machine -> offsets == null
                         ? JobSearch.needsTheLog(choice)
                         : machine.intake.nextOffset() <= offsets.getLast());
-        Stepped<Decided> step = step(call.dryRun() ? Caller.LOOKER : Caller.SERVER, deadline, machine -> {
+        Stepped<Decided> step = step(caller, deadline, machine -> {
             indexer.catchUp(machine, machine.readingNeededForAll(), deadline);
             return machine.decide(call, more ? machine.intake.nextOffset() : Long.MAX_VALUE);
         });
@@ -327,12 +332,12 @@ final class PartitionClaims {
      *
      * @return whether the time was too short for all that is wanted
      */
-    private boolean look(Deadline deadline, Predicate<ClaimMachine> wanted) {
+    private boolean look(Caller caller, Deadline deadline, Predicate<ClaimMachine> wanted) {
         var reading = Deadline.inNanos(Math.min(LOOK_READS_MAX_NANOS, deadline.remainingNanos() / 4));
         boolean more;
         do {
             letOthersIn();
-            more = step(Caller.LOOKER, deadline, machine -> readAhead(machine, wanted)).result;
+            more = step(caller, deadline, machine -> readAhead(machine, wanted)).result;
         } while (more && !reading.passed());
         if (hasCopies && nowMillis() >= checkCopiesAtMillis) {
             checkCopiesAtMillis = nowMillis() + COPIES_CHECKED_MILLIS;

@@ -105,7 +105,11 @@ final class ClaimsNode implements AutoCloseable, GroupActions {
         offsets = new SmallJournals(Thread.ofVirtual().factory(), InstantSource.system())
                 .offsets(data, new InMemoryReports(), 3_600_000);
         offsets.clamp(spec, log.status().firstOffset(), log.status().endOffset());
-        keeper = new ClaimKeeper(new ClaimEnvironment(
+        keeper = new ClaimKeeper(environment());
+    }
+
+    ClaimEnvironment environment() {
+        return new ClaimEnvironment(
                 catalog,
                 new DurabilityStrategies(new ReplicatedStrategy(), new PersistedStrategy()),
                 () -> this,
@@ -113,7 +117,7 @@ final class ClaimsNode implements AutoCloseable, GroupActions {
                 () -> random,
                 "boot " + boots,
                 memoryBytes,
-                Duration.ofMinutes(1)));
+                Duration.ofMinutes(1));
     }
 
     void restart(boolean alsoTheMachine) {

@@ -54,6 +54,11 @@ public sealed interface ClaimCall<R> {
             @Nullable String reason,
             @Nullable Long minDelayMillis)
             implements Settling {
+        public Release {
+            // A broker of an earlier release knows only the delay, and would hand the messages out again too soon.
+            delayMillis = minDelayMillis != null ? minDelayMillis : delayMillis;
+        }
+
         public enum Outcome {
             /** Counts as a delivery, and comes again after a pause. */
             RETRY,

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import static io.keptlog.claims.ClaimsNode.LEASE;
+import static io.keptlog.claims.ClaimsNode.USER;
+import static io.keptlog.claims.ClaimsNode.all;
+import static io.keptlog.claims.ClaimsNode.named;
+import static io.keptlog.claims.TestOptions.DEAD_LETTERS;
+import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.REJECT;
+import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.RETRY;
+import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.RETURN;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability;
+import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.ClaimCall.Decide.Action;
+import io.keptlog.domain.claims.Grant;
+import io.keptlog.domain.claims.JobState;
+import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.storage.ClaimLog;
+import io.keptlog.storage.Format;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Waiting jobs under a wrong clock, in an upgrade, and beside a greedy neighbour. */
+class DisturbedJobsTest {
+    private static final long HOUR = 3_600_000;
+
+    private ClaimsNode node;
+
+    private void given(Object... options) {
+        node = new ClaimsNode(1, Durability.PERSISTED, TestOptions.group(options));
+    }
+
+    @AfterEach
+    void stop() {
+        node.close();
+    }
+
+    private void produce(int count, long deliverAtMillis, IntFunction<String> key) {
+        for (int from = 0; from < count; from += 1_000) {
+            node.produceFor(
+                    deliverAtMillis,
+                    IntStream.range(from, Math.min(count, from + 1_000))
+                            .mapToObj(key)
+                            .toArray(String[]::new));
+        }
+    }
+
+    private int drain() {
+        int done = 0;
+        for (Grant claim = node.claim(1_000); !claim.isEmpty(); claim = node.claim(1_000)) {
+            done += node.ack(claim).messages();
+        }
+        return done;
+    }
+
+    private void rejectAll() {
+        for (Grant claim = node.claim(1_000); !claim.isEmpty(); claim = node.claim(1_000)) {
+            node.release(claim, REJECT);
+        }
+    }
+
+    private ClaimLog records() {
+        return node.offsets.claims(node.spec, 0);
+    }
+
+    @Test
+    void aPauseInASnapshotKeepsItsLengthWhenTheClockIsSetBackDuringARestart() {
+        given("backoffMillis", 10_000L);
+        node.produce("a");
+        node.call(new ClaimCall.Release(USER, node.claim(1).token(), RETRY, null, HOUR, null, null));
+        node.passes(HOUR / 2);
+        node.restart(false);
+        assertThat(JobCodec.isPage(records().replay().records().getFirst().body()))
+                .isTrue();
+        node.wallMillis -= 24 * HOUR;
+        assertThat(node.claim(1).isEmpty()).isTrue();
+        node.passes(HOUR / 2 + 1);
+        assertThat(node.claim(1).offsets()).containsExactly(0);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aClockThatWasAheadDoesNotStopADelayedGroupOrMixUpItsKeys(boolean restart) {
+        given("delayMillis", 10_000L);
+        node.produce("b");
+        node.passes(10_001);
+        node.ack(node.claim(1));
+        node.wallMillis += 24 * HOUR;
+        node.produce("a");
+        assertThat(node.claim(9).isEmpty()).isTrue();
+        if (restart) {
+            node.restart(false);
+        }
+        node.wallMillis -= 24 * HOUR;
+        node.produce("a");
+        node.passes(10_001);
+        assertThat(node.claim(9).offsets()).containsExactly(1, 2);
+    }
+
+    @Test
+    void aMessageWithAWrongDateDoesNotPassADelayedOneOfItsKey() {
+        given("delayMillis", 10_000L);
+        node.produce("a");
+        node.wallMillis += 24 * HOUR;
+        node.produce("a");
+        node.wallMillis -= 24 * HOUR;
+        assertThat(node.claim(9).isEmpty()).isTrue();
+        node.passes(10_001);
+        assertThat(node.claim(9).offsets()).containsExactly(0, 1);
+    }
+
+    @Test
+    void aKeyKeepsItsOrderInTheLastMillisecondOfADelay() {
+        given("delayMillis", 10_000L);
+        node.produce("b");
+        node.passes(10_001);
+        node.ack(node.claim(1));
+        produce(1_000, 0, i -> "a");
+        assertThat(node.claim(1).isEmpty()).isTrue();
+        node.restart(false);
+        node.passes(10_000);
+        node.list(all(null));
+        node.passes(1);
+        assertThat(node.claim(1).offsets()).containsExactly(1);
+    }
+
+    @Test
+    void aDecisionCountsAlsoWhereTheCatalogDoesNotShowTheFirstClaimYet() {
+        given();
+        node.catalog.change(
+                state -> new CatalogChange.GroupUpdated(0, 0, new GroupEntry(0, 1, "billing", node.options(), false)));
+        node.produceFor(node.wallMillis + HOUR, "a");
+        assertThat(node.decide(Action.SKIP, named(0))).isOne();
+        node.passes(HOUR);
+        assertThat(node.claim(1).isEmpty()).isTrue();
+    }
+
+    @Test
+    void aDeadLetterOfTheEarlierFormatThatIsMovedAndDeletedUnreadStopsNothing() {
+        given();
+        node.catalog.upgradingFrom(Format.EVENTS);
+        node.produce("a");
+        node.release(node.claim(1), REJECT);
+        node.catalog.upgradingFrom(Format.JOBS);
+        node.set(TestOptions.group("deadLetterTopic", DEAD_LETTERS));
+        node.call(new ClaimCall.OldestNeededCopy(ClaimsNode.COPIES));
+        node.tick();
+        node.log.roll();
+        node.log.deleteSegments(1, Gap.Reason.RETENTION);
+        produce(2_000, 0, i -> null);
+        assertThat(drain()).isEqualTo(2_000);
+        assertThat(node.decide(Action.RETRY, all(JobState.DEAD))).isOne();
+        assertThat(node.claim(1).pastOrNone().copies()).containsKey(0L);
+    }
+
+    @Test
+    void aSmallGroupKeepsItsMovedDeadLettersWhenANeighbourFillsTheMemory() {
+        given("deadLetterTopic", DEAD_LETTERS, "pauseAfter", 0);
+        produce(1_000, 0, i -> "k" + i);
+        rejectAll();
+        var memory = new ClaimMemory(node.memoryBytes);
+        memory.charge(new ClaimMemory.Owner(0, 7, 0), 0, node.memoryBytes);
+        var small = new PartitionClaims(node.log, records(), 0, node.environment(), memory);
+        var deadline = Deadline.inMillis(60_000);
+        var claim = new ClaimCall.Claim(USER, 1_000, Long.MAX_VALUE, LEASE);
+        small.call(claim, deadline);
+        small.tick();
+        assertThat(small.call(new ClaimCall.Inspect(), deadline).jobs().dead()).isEqualTo(1_000);
+    }
+
+    @Test
+    void aBrokerThatDoesNotKnowTheShortestDelayGetsItAsTheDelay() {
+        given();
+        assertThat(new ClaimCall.Release(USER, 1, RETURN, null, null, null, HOUR).delayMillis())
+                .isEqualTo(HOUR);
+    }
+}
