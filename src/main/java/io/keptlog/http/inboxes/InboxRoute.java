@@ -96,7 +96,8 @@ class InboxRoute implements SecretRoute {
         if (below.length() > 1) {
             added.add(header(PATH_HEADER, below, response));
         }
-        Runnable check = resources.afterWaits(request, at, AccessControl::sendMessages);
+        // It costs little here, so each batch is checked, and a revoked inbox stores nothing more.
+        Runnable check = () -> resources.again(request, at, AccessControl::sendMessages);
         sender.serveInbox(at, inbox.entry().name(), rules(inbox.entry().settings()), added, check, request, response);
     }
 
