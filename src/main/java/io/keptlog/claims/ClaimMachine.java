@@ -581,7 +581,7 @@ final class ClaimMachine {
                 retry(found.jobs(), false);
             }
         }
-        return new Decided(found.jobs().size(), found.nextOffset());
+        return new Decided(found.jobs().size(), found.nextOffset(), null);
     }
 
     private void skip(List<Job> jobs) {

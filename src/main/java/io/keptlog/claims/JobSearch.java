@@ -31,10 +31,14 @@ final class JobSearch {
 
     /** Whether the search can find messages that the group has not read yet. */
     static boolean needsTheLog(JobChoice choice) {
-        return choice.key() != null
-                || choice.state() == null
-                || choice.state() == JobState.SCHEDULED
-                || choice.state() == JobState.HELD;
+        return choice.key() != null || canInclude(choice, 0);
+    }
+
+    /** Whether the choice can include a message that was never delivered, from this offset on. */
+    static boolean canInclude(JobChoice choice, long fromOffset) {
+        List<Long> offsets = choice.offsets();
+        return (offsets == null || offsets.getLast() >= fromOffset)
+                && (choice.state() == null || choice.state() == JobState.SCHEDULED || choice.state() == JobState.HELD);
     }
 
     /** @param nextOffset where to go on; null if nothing is left */

@@ -318,7 +318,10 @@ final class PartitionClaims {
                         : machine.intake.nextOffset() <= offsets.getLast());
         Stepped<Decided> step = step(caller, deadline, machine -> {
             indexer.catchUp(machine, machine.readingNeededForAll(), deadline);
-            return machine.decide(call, more ? machine.intake.nextOffset() : Long.MAX_VALUE);
+            long unread = machine.intake.nextOffset();
+            String limit = !more && JobSearch.canInclude(choice, unread) ? limit(machine) : null;
+            Decided decided = machine.decide(call, more ? unread : Long.MAX_VALUE);
+            return new Decided(decided.count(), decided.nextOffset(), limit);
         });
         if (!call.dryRun()) {
             wakeWaiters();
@@ -337,7 +340,7 @@ final class PartitionClaims {
         boolean more;
         do {
             letOthersIn();
-            more = step(caller, deadline, machine -> readAhead(machine, wanted)).result;
+            more = step(caller, deadline, machine -> readAhead(caller, machine, wanted)).result;
         } while (more && !reading.passed());
         if (hasCopies && nowMillis() >= checkCopiesAtMillis) {
             checkCopiesAtMillis = nowMillis() + COPIES_CHECKED_MILLIS;
@@ -348,10 +351,14 @@ final class PartitionClaims {
         return more;
     }
 
-    private boolean readAhead(ClaimMachine machine, Predicate<ClaimMachine> wanted) {
+    private boolean readAhead(Caller caller, ClaimMachine machine, Predicate<ClaimMachine> wanted) {
         try {
             return indexer.readAhead(machine, () -> wanted.test(machine));
         } catch (KeptlogException e) {
+            // A decision must not pass over jobs in silence. Those behind damage cannot run either.
+            if (caller != Caller.LOOKER && e.code() != ErrorCode.PARTITION_DAMAGED) {
+                throw e;
+            }
             LOG.debug(
                     "A look at a group ends where it cannot read: partition={} group={}: {}",
                     ref(),

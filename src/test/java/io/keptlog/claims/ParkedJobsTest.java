@@ -18,6 +18,7 @@ import io.keptlog.domain.Durability;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Decide.Action;
 import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.Decided;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.JobChoice;
 import io.keptlog.domain.claims.JobPage.Listed;
@@ -254,11 +255,20 @@ class ParkedJobsTest {
         node.produce("fresh");
         assertThat(node.claim(1).isEmpty()).isTrue();
         assertThat(node.progress().hindrance()).contains("memory for claims", "This group has the most");
+        assertThat(cancel(99_999)).as("a job that the group has not read").satisfies(decided -> {
+            assertThat(decided.count()).isZero();
+            assertThat(decided.limit()).contains("memory for claims");
+        });
+        assertThat(cancel(0)).isEqualTo(new Decided(1, null, null));
         while (node.decide(Action.SKIP, all(JobState.SCHEDULED)) > 0) {
             node.tick();
         }
         assertThat(node.claim(1).offsets()).containsExactly(100_000);
         assertThat(node.progress().hindrance()).isNull();
+    }
+
+    private Decided cancel(long offset) {
+        return node.call(new ClaimCall.Decide(Action.SKIP, new JobChoice(List.of(offset), null, null, null), 0, false));
     }
 
     @Test

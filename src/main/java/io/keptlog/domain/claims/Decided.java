@@ -7,5 +7,6 @@ import org.jspecify.annotations.Nullable;
  * The result of one {@link ClaimCall.Decide}.
  *
  * @param nextOffset where the search goes on; null at the end of the partition
+ * @param limit the limit that keeps the group from reading messages which the choice may include; null if it has seen them all
  */
-public record Decided(int count, @Nullable Long nextOffset) {}
+public record Decided(int count, @Nullable Long nextOffset, @Nullable String limit) {}

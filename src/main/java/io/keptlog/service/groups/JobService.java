@@ -149,6 +149,7 @@ public final class JobService {
         }
         var enough = Deadline.inMillis(DECIDING_MAX_MILLIS);
         long count = 0;
+        String limit = null;
         for (Map.Entry<PartitionSpec, JobChoice> choice : choices.entrySet()) {
             for (Long next = 0L; next != null; ) {
                 if (enough.passed()) {
@@ -158,9 +159,16 @@ public final class JobService {
                         call(group, choice.getKey(), new ClaimCall.Decide(action, choice.getValue(), next, dryRun));
                 count += decided.count();
                 next = decided.nextOffset();
+                limit = decided.limit() == null ? limit : decided.limit();
             }
         }
-        return new Outcome(count, false, paused);
+        if (limit != null && count == 0) {
+            throw KeptlogException.retryable(
+                    ErrorCode.SERVER_BUSY,
+                    "The chosen jobs may be among those that the group cannot read yet. " + limit,
+                    1);
+        }
+        return new Outcome(count, limit != null && !dryRun, paused);
     }
 
     /**
