@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class WindowMemoryTest {
@@ -26,6 +27,7 @@ class WindowMemoryTest {
     }
 
     /** The worst case: each job has its own key, and lies between two finished ones. */
+    @Tag("long")
     @Test
     void aRetryingJobTakesLessThanFortyBytesAndTheEstimateKnowsIt() {
         // The median of three, because threads that other tests have left may allocate or end meanwhile.

@@ -30,6 +30,7 @@ import java.util.function.ToIntFunction;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -154,6 +155,7 @@ class WorkCommandTest {
                 .isOne();
     }
 
+    @Tag("long")
     @Test
     void oneJobWhoseProgramIsMissingLetsTheOthersRunAndThenCounts() throws IOException {
         WorkGroup group = WorkGroup.create(root, topic, "'max_deliveries': 1").fill("bad", "a", "b");
@@ -164,6 +166,7 @@ class WorkCommandTest {
         assertThat(group.get().text("/blocked_messages/0/reason")).startsWith("exit code 127");
     }
 
+    @Tag("long")
     @Test
     void helpersThatHaveLeftTheirParentEndWithAFailedCommandOrAtItsTimeout() throws IOException {
         WorkGroup group = WorkGroup.create(root, topic, "'max_deliveries': 1, 'on_dead_letter': 'skip'")
@@ -187,6 +190,7 @@ class WorkCommandTest {
         }
     }
 
+    @Tag("long")
     @Test
     void aCommandThatTakesTooLongIsEndedWithItsChildren() throws IOException {
         WorkGroup group = WorkGroup.create(root, topic, "'max_deliveries': 1, 'on_dead_letter': 'skip'")
@@ -358,6 +362,7 @@ class WorkCommandTest {
         });
     }
 
+    @Tag("long")
     @Test
     void untilEmptyWaitsForTheDelayOfItsGroupButNotForAScheduledEvent() {
         WorkGroup delayed = WorkGroup.create(root, topic, "'delay': '3s'").fill("a");

@@ -18,6 +18,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class ClientWorkerTest extends ClientFixture {
@@ -357,6 +358,7 @@ class ClientWorkerTest extends ClientFixture {
     }
 
     /** As a handler that reads from a socket. Its second delivery hangs too, while it runs alone. */
+    @Tag("long")
     @Test
     void aHandlerThatIgnoresItsTimeoutHoldsOnlyItsOwnThread() {
         client.admin().createGroup(stream, TOPIC, GROUP, Map.of("backoff", "1ms", "max_deliveries", "2"));

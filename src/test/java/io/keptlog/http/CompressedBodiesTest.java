@@ -22,6 +22,7 @@ import java.util.zip.Deflater;
 import java.util.zip.DeflaterOutputStream;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -125,6 +126,7 @@ class CompressedBodiesTest extends EventsFixture {
                 .isEqualTo("gzip, deflate, zstd");
     }
 
+    @Tag("long")
     @Test
     void compressedLinesHaveALimitToo() throws IOException {
         // 256 MiB and one more; the lines are empty, so that nothing is stored.

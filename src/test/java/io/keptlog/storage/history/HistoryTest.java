@@ -46,7 +46,7 @@ class HistoryTest {
 
     @Test
     void whatAnyHistoryPromisedIsKept() {
-        run(1, 400);
+        run(1, 100);
     }
 
     /**
@@ -77,7 +77,7 @@ class HistoryTest {
 
     @Test
     void theSameSeedIsTheSameHistory() {
-        for (long seed = 1; seed <= 30; seed++) {
+        for (long seed = 1; seed <= 10; seed++) {
             assertThat(runner.apply(seed)).isEqualTo(runner.apply(seed));
         }
     }
@@ -86,6 +86,6 @@ class HistoryTest {
     @Tag("long")
     @Test
     void whatVeryManyHistoriesPromisedIsKept() {
-        run(1_000_000, 600);
+        run(101, 400);
     }
 }

@@ -27,6 +27,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Random;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -143,6 +144,7 @@ class KilledStartTest {
     }
 
     /** The second kill meets what the first one left behind, at each of its own changes. */
+    @Tag("long")
     @Test
     void killedTwiceAtAnyChangesTheNextStartReportsNoDamage() {
         int killed = 0;
