@@ -409,6 +409,13 @@
       </exclusions>
     </dependency>
     <dependency>
+      <!-- A bookie with TLS does not start without it. -->
+      <groupId>org.bouncycastle</groupId>
+      <artifactId>bcprov-jdk18on</artifactId>
+      <version>1.87</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <!-- The admin server of BookKeeper's own distribution. -->
       <groupId>org.apache.bookkeeper.http</groupId>
       <artifactId>vertx-http-server</artifactId>
