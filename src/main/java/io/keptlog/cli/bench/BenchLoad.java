@@ -3,9 +3,9 @@ package io.keptlog.cli.bench;
 
 import io.keptlog.cli.client.ServerClient;
 import io.keptlog.client.internal.Answer;
+import io.keptlog.client.internal.Body;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
-import java.net.http.HttpRequest.BodyPublishers;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -113,15 +113,12 @@ final class BenchLoad {
 
     private void produce(String ack, byte[] body) throws IOException, InterruptedException {
         Answer unused = client.send(
-                "POST",
-                topic + "/messages?ack=" + ack,
-                BodyPublishers.ofByteArray(body),
-                Map.of("Content-Type", "application/json"));
+                "POST", topic + "/messages?ack=" + ack, Body.of(body), Map.of("Content-Type", "application/json"));
     }
 
     private Answer poll(int partition, long offset, int count) throws IOException, InterruptedException {
         String query = "?partition_id=" + partition + "&kind=offset&value=" + offset + "&count=" + count;
-        return client.send("GET", topic + "/messages" + query, BodyPublishers.noBody(), Map.of());
+        return client.send("GET", topic + "/messages" + query, Body.NONE, Map.of());
     }
 
     /** Sends the requests of one connection. */

@@ -5,6 +5,7 @@ import io.keptlog.cli.terminal.Impossible;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.client.KeptlogClient;
 import io.keptlog.client.internal.Answer;
+import io.keptlog.client.internal.Body;
 import io.keptlog.client.internal.PartitionCursor;
 import io.keptlog.client.internal.Request;
 import io.keptlog.client.internal.Transport;
@@ -15,8 +16,6 @@ import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.URI;
 import java.net.UnknownHostException;
-import java.net.http.HttpRequest.BodyPublisher;
-import java.net.http.HttpRequest.BodyPublishers;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -136,16 +135,16 @@ public final class ServerClient implements AutoCloseable {
     }
 
     public JsonNode delete(String path) throws IOException, InterruptedException {
-        return send("DELETE", path, BodyPublishers.noBody(), Map.of()).json();
+        return send("DELETE", path, Body.NONE, Map.of()).json();
     }
 
     public JsonNode json(String method, String path, Object body) throws IOException, InterruptedException {
         byte[] bytes = Output.JSON.writeValueAsBytes(body);
-        return send(method, path, BodyPublishers.ofByteArray(bytes), Map.of("Content-Type", "application/json"))
+        return send(method, path, Body.of(bytes), Map.of("Content-Type", "application/json"))
                 .json();
     }
 
-    public Answer send(String method, String path, BodyPublisher body, Map<String, String> headers)
+    public Answer send(String method, String path, Body body, Map<String, String> headers)
             throws IOException, InterruptedException {
         return transport.send(new Request(method, path, headers, body, TIMEOUT));
     }

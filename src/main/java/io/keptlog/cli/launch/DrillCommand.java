@@ -8,6 +8,7 @@ import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.OutputOption;
 import io.keptlog.cli.terminal.StopSignal;
 import io.keptlog.cli.terminal.Time;
+import io.keptlog.client.internal.Body;
 import io.keptlog.client.internal.ServerRefused;
 import io.keptlog.domain.Shutdown;
 import io.keptlog.storage.file.FileLayer;
@@ -16,7 +17,6 @@ import io.keptlog.storage.tools.Verifier.ProgressListener;
 import io.keptlog.storage.tools.Verifier.Report;
 import java.io.IOException;
 import java.net.URI;
-import java.net.http.HttpRequest.BodyPublishers;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -239,7 +239,8 @@ public final class DrillCommand implements Callable<Integer> {
             int fill = ThreadLocalRandom.current().nextInt(PAYLOAD_MAX_BYTES);
             String payload = round + "-" + writer + "-" + n + "." + "x".repeat(fill);
             try {
-                long offset = client.send("POST", place.messages(), BodyPublishers.ofString(payload), headers)
+                long offset = client.send(
+                                "POST", place.messages(), Body.of(payload.getBytes(StandardCharsets.UTF_8)), headers)
                         .json()
                         .at("/confirmations/0/base_offset")
                         .asLong(-1);

@@ -17,6 +17,7 @@ import io.keptlog.cli.terminal.Time;
 import io.keptlog.client.Durability;
 import io.keptlog.client.Message;
 import io.keptlog.client.internal.Answer;
+import io.keptlog.client.internal.Body;
 import io.keptlog.client.internal.Retry;
 import io.keptlog.client.internal.ServerRefused;
 import io.keptlog.domain.Limits;
@@ -26,7 +27,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.HttpURLConnection;
-import java.net.http.HttpRequest.BodyPublishers;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -312,7 +313,7 @@ public final class ProduceCommand extends ServerCommand {
             List<String> count = client.send(
                             "POST",
                             topic.path() + "/events",
-                            BodyPublishers.ofString("{\"events\":[]}"),
+                            Body.of("{\"events\":[]}".getBytes(StandardCharsets.UTF_8)),
                             Map.of("Content-Type", "application/vnd.keptlog.events+json"))
                     .header("Keptlog-Partitions-Count");
             return count.isEmpty() ? -1 : Integer.parseInt(count.getFirst());

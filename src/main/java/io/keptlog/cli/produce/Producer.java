@@ -3,11 +3,11 @@ package io.keptlog.cli.produce;
 
 import io.keptlog.cli.client.ServerClient;
 import io.keptlog.cli.terminal.Output;
+import io.keptlog.client.internal.Body;
 import io.keptlog.client.internal.Retry;
 import io.keptlog.client.internal.Sequence;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
-import java.net.http.HttpRequest.BodyPublishers;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
@@ -54,9 +54,8 @@ final class Producer {
         }
         sequence.stamp(all);
         try {
-            JsonNode reply = Retry.run(
-                    retries(retryFor), isRetry -> client.send("POST", path, BodyPublishers.ofByteArray(body), all)
-                            .json());
+            JsonNode reply = Retry.run(retries(retryFor), isRetry -> client.send("POST", path, Body.of(body), all)
+                    .json());
             sequence.advance(messages);
             return reply.path("confirmations").path(0);
         } catch (ServerRefused e) {

@@ -4,8 +4,6 @@ package io.keptlog.client.internal;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.net.URLEncoder;
-import java.net.http.HttpRequest.BodyPublisher;
-import java.net.http.HttpRequest.BodyPublishers;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Map;
@@ -18,17 +16,16 @@ import tools.jackson.databind.json.JsonMapper;
  * @param path with its query, percent-encoded
  * @param timeout for the whole response of one server
  */
-public record Request(String method, String path, Map<String, String> headers, BodyPublisher body, Duration timeout) {
+public record Request(String method, String path, Map<String, String> headers, Body body, Duration timeout) {
     /** A request without a body. */
     public static Request of(String method, String path, Duration timeout) {
-        return new Request(method, path, Map.of(), BodyPublishers.noBody(), timeout);
+        return new Request(method, path, Map.of(), Body.NONE, timeout);
     }
 
     /** A request whose body is the value as JSON. */
     public static Request json(String method, String path, Object value, Duration timeout) {
         byte[] body = JsonMapper.shared().writeValueAsBytes(value);
-        return new Request(
-                method, path, Map.of("Content-Type", "application/json"), BodyPublishers.ofByteArray(body), timeout);
+        return new Request(method, path, Map.of("Content-Type", "application/json"), Body.of(body), timeout);
     }
 
     /** Joins the parts to a path and percent-encodes each. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client.internal;
 
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.HttpURLConnection;
@@ -121,8 +122,11 @@ public final class Transport implements AutoCloseable {
 
     private Answer exchange(URI target, Request request, @Nullable String authorization)
             throws IOException, InterruptedException {
-        HttpRequest.Builder builder =
-                HttpRequest.newBuilder(target).timeout(request.timeout()).method(request.method(), request.body());
+        var body = new ByteArrayOutputStream((int) request.body().length());
+        request.body().writeTo(body);
+        HttpRequest.Builder builder = HttpRequest.newBuilder(target)
+                .timeout(request.timeout())
+                .method(request.method(), HttpRequest.BodyPublishers.ofByteArray(body.toByteArray()));
         if (authorization != null) {
             builder.header("Authorization", authorization);
         }
