@@ -24,7 +24,7 @@ import org.springframework.context.annotation.Import;
 @Configuration(proxyBeanMethods = false)
 @Import({ClaimService.class, GroupsConfiguration.class})
 class ClaimsConfiguration {
-    /** Stops after the web server, and before {@link ServerLifecycle} closes the offsets. */
+    /** Stops after the web server, and before the archive's last commit, which must have what the groups store when they stop. */
     @Bean
     SmartLifecycle claimsLifecycle(ClaimKeeper keeper) {
         return new SmartLifecycle() {
@@ -49,7 +49,7 @@ class ClaimsConfiguration {
 
             @Override
             public int getPhase() {
-                return 1;
+                return 2;
             }
         };
     }

@@ -3,6 +3,7 @@ package io.keptlog.domain;
 
 import java.time.Instant;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -64,6 +65,12 @@ public record RecoveryReport(
     public static RecoveryReport of(Instant time, Restored restore, String detail) {
         return new RecoveryReport(
                 time, null, 0, Found.EARLIER_MOMENT, Action.RESTORED, -1, -1, -1, -1, true, null, detail, restore);
+    }
+
+    /** For the report of a restore. */
+    public RecoveryReport withEnds(List<Restored.End> ends) {
+        Restored was = Objects.requireNonNull(restore);
+        return of(time, new Restored(was.moment, was.commit, was.tookOver, ends), detail);
     }
 
     /**

@@ -9,20 +9,17 @@ import io.keptlog.archive.format.LineageFile;
 import io.keptlog.archive.format.Manifest;
 import io.keptlog.archive.format.ManifestChange;
 import io.keptlog.archive.store.ObjectStore;
-import io.keptlog.storage.file.FileLayer;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.Arrays;
 import java.util.List;
 
-/** Makes a new data directory the owner of an archive, in two commits. A crash between them leaves an archive without an owner, which can be taken over again. */
+/** Makes a new data directory or cluster the owner of an archive, in two commits. A crash between them leaves an archive without an owner, which can be taken over again. */
 public final class TakeOver {
     /** The old server may get each number first, but it needs far longer for a commit than this does. */
     private static final int TRIES = 100;
 
     private final Commits commits;
-    private final ArchiveMarker marker;
     private final CommitSender sender;
     private final InstantSource clock;
     private final String id = ArchiveMarker.randomId();
@@ -31,7 +28,6 @@ public final class TakeOver {
 
     public TakeOver(ObjectStore store, ArchiveMarker marker, InstantSource clock) throws IOException {
         this.commits = new Commits(store);
-        this.marker = marker;
         this.sender = CommitSender.probe(store, marker);
         this.clock = clock;
     }
@@ -78,8 +74,12 @@ public final class TakeOver {
         throw new IOException("The old server commits faster than it can be fenced. Stop it, and try again.");
     }
 
-    /** Makes the restored state the archive's newest, and leaves the proof of ownership in the directory. */
-    public void begin(Manifest restored, FileLayer files, Path directory) throws IOException {
+    /**
+     * Makes the restored state the archive's newest.
+     *
+     * @return the proof of ownership, which the heir must keep
+     */
+    public LineageFile.Content begin(Manifest restored) throws IOException {
         long number = fence + 1;
         long now = clock.millis();
         byte[] bytes = new Commit(
@@ -89,7 +89,6 @@ public final class TakeOver {
         if (!Arrays.equals(bytes, sender.send(number, bytes))) {
             throw new IOException("Another restore is taking this archive over at the same time.");
         }
-        new LineageFile(files, directory, marker)
-                .write(new LineageFile.Content(id, number, Commit.hash(bytes), Commit.hash(bytes), 0));
+        return new LineageFile.Content(id, number, Commit.hash(bytes), Commit.hash(bytes), 0);
     }
 }

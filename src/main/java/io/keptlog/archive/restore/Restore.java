@@ -176,7 +176,7 @@ public final class Restore {
         }
         Jump jump = Jump.from(state, commits, span, clock.instant());
         if (takeOver != null) {
-            takeOver.begin(jump.recordedIn(state.manifest()), files, directory.work());
+            new LineageFile(files, directory.work(), marker).write(takeOver.begin(jump.recordedIn(state.manifest())));
         }
         boolean safeFence = takeOver == null || takeOver.isSafe();
         var plan = new RestoreDirectory.Plan(

@@ -29,7 +29,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads a partition: recent frames from memory, older ones from the bookies. The managed ledger may have added an entry twice after a failure: a frame that
- * begins below the expected offset is such a repetition and is skipped. One that begins above it means damage. Thread-safe.
+ * begins below the expected offset is such a repetition and is skipped. One that begins above it means damage, unless it says that it follows a gap, as a
+ * restored frame can. Thread-safe.
  */
 final class LedgerReader implements AutoCloseable {
     private static final int ENTRIES_PER_READ_MAX = 256;
@@ -254,7 +255,7 @@ final class LedgerReader implements AutoCloseable {
                 long last = Math.min(ledger.getValue(), first + step) - 1;
                 List<StoredFrame> frames = reader.range(ledger.getKey(), first, last, deadline);
                 for (StoredFrame frame : frames) {
-                    if (frame.baseOffset() > next) {
+                    if (frame.baseOffset() > next && !frame.header().afterGap()) {
                         throw damaged(next, frame.baseOffset());
                     }
                     if (frame.endOffset() > next) {

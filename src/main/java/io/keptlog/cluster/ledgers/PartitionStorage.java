@@ -5,6 +5,7 @@ import io.keptlog.cluster.bookies.BookieMonitor;
 import io.keptlog.cluster.ledgers.StoredFrame.Place;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.cluster.metadata.ClusterReports;
+import io.keptlog.cluster.metadata.RestoredEnds;
 import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.cluster.support.PriorityExecutor;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
@@ -138,6 +139,20 @@ public final class PartitionStorage {
     /** Stores that a ledger has messages, as evidence for the next opening: such a ledger must not be missing. */
     private void recordLedger(PartitionSpec spec, long ledgerId) {
         change(spec, r -> new PartitionRecord(r.openings(), Math.max(r.newestLedger(), ledgerId)));
+    }
+
+    /**
+     * Stores that a restore has written the partition's ledgers.
+     *
+     * @param epoch every opening gets a higher one
+     */
+    void recordRestore(PartitionSpec spec, long epoch, long newestLedger) {
+        change(spec, r -> new PartitionRecord(epoch, newestLedger));
+    }
+
+    /** Where the partitions ended that a restore has brought into this cluster. */
+    public RestoredEnds restoredEnds() {
+        return reports.restoredEnds();
     }
 
     /**

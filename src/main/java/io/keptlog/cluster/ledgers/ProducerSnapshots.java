@@ -226,7 +226,8 @@ final class ProducerSnapshots {
         }
     }
 
-    private void store(Snapshot snapshot) {
+    /** Does nothing if there is a snapshot that reaches as far. */
+    void store(Snapshot snapshot) {
         long ledgerId = snapshot.producers().isEmpty() ? NO_LEDGER : ledgers.write(snapshot.producers());
         var next =
                 new Pointer(snapshot.endOffset(), ledgerId, snapshot.producers().blockIds(), -1);

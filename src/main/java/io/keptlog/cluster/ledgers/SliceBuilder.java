@@ -22,15 +22,17 @@ import org.jspecify.annotations.Nullable;
 /** Collects the messages of one read. */
 final class SliceBuilder {
     private final List<RecordRun> runs = new ArrayList<>();
-    private final long startOffset;
     private final int maxMessages;
     private final long maxBytes;
     private final SharedBytes.Share memory;
     private final InflatedBlocks inflated;
+    private long startOffset;
     private int count;
     private long bytes;
     private long held;
     private boolean outOfMemory;
+    private boolean beforeGap;
+    private @Nullable Gap lost;
 
     SliceBuilder(long startOffset, int maxMessages, long maxBytes, SharedBytes.Share memory, InflatedBlocks inflated) {
         this.startOffset = startOffset;
@@ -45,15 +47,24 @@ final class SliceBuilder {
     }
 
     boolean full() {
-        return count >= maxMessages || (count > 0 && (bytes >= maxBytes || outOfMemory));
+        return count >= maxMessages || (count > 0 && (bytes >= maxBytes || outOfMemory || beforeGap));
     }
 
     long bytesLeft() {
         return Math.max(0, maxBytes - bytes);
     }
 
-    /** Takes what fits from a frame that holds {@link #nextOffset}. */
+    /** Takes what fits from a frame that holds {@link #nextOffset}, or follows a gap that holds it. */
     void add(StoredFrame frame) {
+        if (frame.baseOffset() > nextOffset()) {
+            // Messages must be consecutive: the next read begins in the gap and reports it.
+            beforeGap = count > 0;
+            if (beforeGap) {
+                return;
+            }
+            lost = new Gap(startOffset, frame.baseOffset(), Gap.Reason.DAMAGE);
+            startOffset = frame.baseOffset();
+        }
         FrameHeader header = frame.header();
         MemorySegment body = header.body(frame.bytes());
         if (header.compression() == StoredCompression.NONE) {
@@ -111,7 +122,11 @@ final class SliceBuilder {
         }
     }
 
-    Slice build(long visibleEnd, long epoch, @Nullable Gap gap) {
+    /** @param deleted what the read wanted before the log's first offset */
+    Slice build(long visibleEnd, long epoch, @Nullable Gap deleted) {
+        Gap gap = lost == null
+                ? deleted
+                : new Gap((deleted == null ? lost : deleted).fromOffset(), lost.toOffset(), lost.reason());
         return new Slice(List.copyOf(runs), startOffset, count, visibleEnd, epoch, gap, this::release);
     }
 

@@ -46,8 +46,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class ClusterCatalog implements Catalog {
     static final String STREAMS = ClusterMetadata.ROOT + "/streams";
-    private static final String HEAD = ClusterMetadata.ROOT + "/catalog";
-    private static final String SESSIONS = ClusterMetadata.ROOT + "/revoked-sessions";
+    static final String HEAD = ClusterMetadata.ROOT + "/catalog";
+    static final String SESSIONS = ClusterMetadata.ROOT + "/revoked-sessions";
 
     private static final Logger LOG = LoggerFactory.getLogger(ClusterCatalog.class);
     private static final int ATTEMPTS_MAX = 100;
@@ -120,7 +120,7 @@ public final class ClusterCatalog implements Catalog {
         return path.equals(HEAD) || path.equals(SESSIONS);
     }
 
-    private static String path(int streamId, String version) {
+    static String path(int streamId, String version) {
         return STREAMS + "/" + streamId + "-" + version;
     }
 
@@ -447,6 +447,10 @@ public final class ClusterCatalog implements Catalog {
 
     /** The policy of a stream with these options. Options that are not set have the server's defaults; if the result is invalid, all of them have. */
     public QuorumPolicy policy(Map<String, String> options) {
+        return policy(options, defaultPolicy);
+    }
+
+    public static QuorumPolicy policy(Map<String, String> options, QuorumPolicy defaultPolicy) {
         int ensemble = number(options, ENSEMBLE_SIZE, defaultPolicy.ensembleSize());
         int write = number(options, WRITE_QUORUM, defaultPolicy.writeQuorum());
         int ack = number(options, ACK_QUORUM, defaultPolicy.ackQuorum());

@@ -2,6 +2,7 @@
 package io.keptlog.cluster.metadata;
 
 import com.fasterxml.jackson.annotation.JsonAutoDetect.Visibility;
+import com.google.common.base.Suppliers;
 import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.RecoveryReport.KeptReport;
 import io.keptlog.storage.RecoveryReports;
@@ -9,13 +10,14 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.type.TypeReference;
 import tools.jackson.databind.json.JsonMapper;
 
 /** The recovery reports of all brokers, in one value in the metadata store, which is changed by compare-and-set. Only the newest are kept. */
 public final class ClusterReports implements RecoveryReports {
-    private static final String PATH = ClusterMetadata.ROOT + "/reports";
+    static final String PATH = ClusterMetadata.ROOT + "/reports";
     /** A report has a few hundred bytes, and a value at most a million. */
     private static final int REPORTS_MAX = 1_000;
 
@@ -24,9 +26,24 @@ public final class ClusterReports implements RecoveryReports {
             .build();
 
     private final ClusterMetadata metadata;
+    private final Supplier<RestoredEnds> restoredEnds;
 
     public ClusterReports(ClusterMetadata metadata) {
         this.metadata = metadata;
+        this.restoredEnds = Suppliers.memoize(() -> RestoredEnds.read(metadata));
+    }
+
+    /** They are read once, because they do not change while brokers run. */
+    public RestoredEnds restoredEnds() {
+        return restoredEnds.get();
+    }
+
+    /** The stored report of a restore lacks the ends of its partitions, which may be too many for one value. */
+    private KeptReport completed(KeptReport kept) {
+        RecoveryReport report = kept.report();
+        return report.restore() == null
+                ? kept
+                : new KeptReport(kept.id(), report.withEnds(restoredEnds().list()), kept.resolved());
     }
 
     /** Does nothing if an open report says the same. Beyond the limit, resolved reports are dropped first. */
@@ -71,14 +88,20 @@ public final class ClusterReports implements RecoveryReports {
     @Override
     public List<KeptReport> kept() {
         ClusterMetadata.Value value = metadata.getLatest(PATH);
-        return value == null ? List.of() : parse(value.bytes());
+        return value == null
+                ? List.of()
+                : parse(value.bytes()).stream().map(this::completed).toList();
     }
 
     @Override
     public @Nullable KeptReport resolve(long id, Instant time) {
         List<KeptReport> reports = change(all -> all.replaceAll(
                 kept -> kept.id() == id && kept.isOpen() ? new KeptReport(id, kept.report(), time) : kept));
-        return reports.stream().filter(kept -> kept.id() == id).findFirst().orElse(null);
+        return reports.stream()
+                .filter(kept -> kept.id() == id)
+                .findFirst()
+                .map(this::completed)
+                .orElse(null);
     }
 
     private static List<KeptReport> parse(byte[] stored) {

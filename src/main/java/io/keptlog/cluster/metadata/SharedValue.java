@@ -33,10 +33,25 @@ record SharedValue(
         SortedMap<Integer, String> streams,
         CatalogState rest) {
     private static final int CHANGES_KEPT = 100;
+    private static final String RESTORING = "restoring";
     private static final JsonMapper JSON = JsonMapper.builder().build();
 
     static final SharedValue MISSING = new SharedValue(
             -1, CatalogValues.FIRST_FORMAT, 0, List.of(), Collections.emptySortedMap(), CatalogState.EMPTY);
+
+    /** The head of the catalog while a restore is unfinished. Brokers that know no restores refuse it for its format. */
+    static byte[] restoring() {
+        return CatalogValues.zip(JSON.writeValueAsBytes(
+                JSON.createObjectNode().put("format", CatalogValues.FORMAT).put(RESTORING, true)));
+    }
+
+    static boolean isRestoring(ClusterMetadata.Value head) {
+        try {
+            return JSON.readTree(CatalogValues.unzip(head.bytes())).has(RESTORING);
+        } catch (IOException | JacksonException e) {
+            throw new IllegalStateException("the catalog in the metadata store cannot be read", e);
+        }
+    }
 
     private record Stored(
             int format, long revision, List<String> changes, SortedMap<Integer, String> streams, JsonNode rest) {}
@@ -85,7 +100,7 @@ record SharedValue(
 
     /**
      * @param newestFormat that this broker knows
-     * @throws KeptlogException INVALID_CONFIGURATION: a newer format is in use
+     * @throws KeptlogException INVALID_CONFIGURATION: a newer format is in use, or a restore is unfinished
      * @throws IllegalStateException it is not a catalog
      */
     static SharedValue decode(ClusterMetadata.Value value, int newestFormat) {
@@ -99,6 +114,11 @@ record SharedValue(
                         "The catalog of the cluster has format " + format
                                 + ", but this version of Keptlog only knows the formats up to " + newestFormat
                                 + ". Start the version that the other brokers have.");
+            }
+            if (tree.has(RESTORING)) {
+                throw new KeptlogException(
+                        ErrorCode.INVALID_CONFIGURATION,
+                        "The cluster has a standby or an unfinished restore. Finish it with 'keptlog restore' (docs/moving.md).");
             }
             if (format == CatalogValues.FORMAT_OF_ONE_VALUE) {
                 ((ObjectNode) tree).remove("format");

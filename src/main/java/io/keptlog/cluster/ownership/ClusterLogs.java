@@ -2,6 +2,7 @@
 package io.keptlog.cluster.ownership;
 
 import io.keptlog.cluster.ledgers.PartitionStorage;
+import io.keptlog.cluster.metadata.RestoredEnds;
 import io.keptlog.cluster.peer.PeerClient;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
@@ -42,6 +43,7 @@ public final class ClusterLogs implements PartitionLogs {
     private final PartitionHandover handover;
     private final PeerClient peers;
     private final SharedBytes unread;
+    private final RestoredEnds restored;
     private final Runnable partitionsCreated;
     private final Map<PartitionRef, ForwardingLog> logs = new ConcurrentHashMap<>();
     private volatile boolean draining;
@@ -65,6 +67,7 @@ public final class ClusterLogs implements PartitionLogs {
         this.handover = handover;
         this.peers = peers;
         this.unread = unread;
+        this.restored = storage.restoredEnds();
         this.partitionsCreated = partitionsCreated;
     }
 
@@ -95,7 +98,7 @@ public final class ClusterLogs implements PartitionLogs {
         }
         ForwardingLog log = logs.get(ref);
         if (log == null || !log.spec().equals(spec)) {
-            log = new ForwardingLog(spec, ownership, router, peers, unread.share());
+            log = new ForwardingLog(spec, ownership, router, peers, unread.share(), restored);
             logs.put(ref, log);
         }
         return log;

@@ -4,6 +4,7 @@ package io.keptlog.cluster.ownership;
 import io.keptlog.cluster.ledgers.LedgerSyncTarget;
 import io.keptlog.cluster.ledgers.ReadMemory;
 import io.keptlog.cluster.ledgers.StoredFrame;
+import io.keptlog.cluster.metadata.RestoredEnds;
 import io.keptlog.cluster.peer.PeerClient;
 import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
@@ -30,6 +31,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /** A partition as any broker sees it: each call goes to the partition's owner, which is this broker or one hop away. Thread-safe. */
 public final class ForwardingLog implements PartitionLog, LedgerSyncTarget {
@@ -41,6 +43,7 @@ public final class ForwardingLog implements PartitionLog, LedgerSyncTarget {
     private final PartitionRouter router;
     private final PeerClient peers;
     private final SharedBytes.Share unread;
+    private final RestoredEnds restored;
     private final AtomicLong persistedEnd = new AtomicLong();
     private final TailWatch watch = new TailWatch(this::startWatching);
     private final AtomicBoolean watching = new AtomicBoolean();
@@ -51,7 +54,9 @@ public final class ForwardingLog implements PartitionLog, LedgerSyncTarget {
             PartitionOwnership ownership,
             PartitionRouter router,
             PeerClient peers,
-            SharedBytes.Share unread) {
+            SharedBytes.Share unread,
+            RestoredEnds restored) {
+        this.restored = restored;
         this.spec = spec;
         this.ownership = ownership;
         this.router = router;
@@ -62,6 +67,12 @@ public final class ForwardingLog implements PartitionLog, LedgerSyncTarget {
     @Override
     public PartitionSpec spec() {
         return spec;
+    }
+
+    /** Only a restore takes acknowledged messages back in a cluster. */
+    @Override
+    public Slice.@Nullable Gap cutSince(long epoch, long offset) {
+        return restored.cutSince(spec, epoch, offset);
     }
 
     private <T> T ask(Deadline deadline, Function<PartitionLog, T> here, Function<String, T> there) {
