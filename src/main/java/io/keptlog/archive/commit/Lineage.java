@@ -218,7 +218,7 @@ final class Lineage implements Closeable {
             return false;
         }
         LineageFile.Content before = Objects.requireNonNull(noted);
-        note(new LineageFile.Content(id, before.sent(), before.hash(), before.earlierHash(), millis));
+        note(new LineageFile.Content(id, before.sent(), before.hash(), before.earlierHashes(), millis));
         return true;
     }
 

@@ -10,7 +10,9 @@ import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.HexFormat;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.json.JsonMapper;
 
 /**
  * The file {@code archive-{id of the archive}} in a data directory. It proves that this directory, and not another one or an older copy of it,
@@ -26,16 +28,30 @@ import org.jspecify.annotations.Nullable;
  * 104  u64  Unix time in milliseconds at which the archive was last verified, or 0
  * </pre>
  */
-public final class LineageFile {
+public final class LineageFile implements LineageNote {
     private static final int MAGIC = 0x4C_41_4C_4B;
     private static final int SLOT_BYTES = 4096;
     private static final int USED_BYTES = 112;
     private static final int ID_BYTES = 16;
     private static final int HASH_BYTES = 32;
 
-    public record Content(String lineage, long sent, String hash, String earlierHash, long verifiedMillis) {
+    /** @param earlierHashes of commits with the same number that were sent before, and may still arrive; newest first. The file keeps one */
+    public record Content(String lineage, long sent, String hash, List<String> earlierHashes, long verifiedMillis) {
+        public Content(String lineage, long sent, String hash, String earlierHash, long verifiedMillis) {
+            this(lineage, sent, hash, List.of(earlierHash), verifiedMillis);
+        }
+
         public boolean isOwn(String commitHash) {
-            return hash.equals(commitHash) || earlierHash.equals(commitHash);
+            return hash.equals(commitHash) || earlierHashes.contains(commitHash);
+        }
+
+        /** As a cluster stores it. */
+        public String toJson() {
+            return JsonMapper.shared().writeValueAsString(this);
+        }
+
+        public static Content fromJson(String json) {
+            return JsonMapper.shared().readValue(json, Content.class);
         }
     }
 
@@ -53,7 +69,7 @@ public final class LineageFile {
         return path.resolveSibling(path.getFileName() + ".lock");
     }
 
-    /** @return null when the directory has never written to this archive */
+    @Override
     public synchronized @Nullable Content read() throws IOException {
         MemorySegment bytes =
                 files.exists(path) ? ChecksummedFile.read(files, path, 2 * SLOT_BYTES, 2 * SLOT_BYTES) : null;
@@ -78,7 +94,7 @@ public final class LineageFile {
         return HexFormat.of().formatHex(bytes);
     }
 
-    /** Durable when it returns. Call {@link #read} first. */
+    @Override
     public synchronized void write(Content content) throws IOException {
         MemorySegment slot = ChecksummedFile.allocate(USED_BYTES);
         ChecksummedFile.content(slot)
@@ -86,7 +102,7 @@ public final class LineageFile {
                 .put(HexFormat.of().parseHex(content.lineage))
                 .putLong(content.sent)
                 .put(HexFormat.of().parseHex(content.hash))
-                .put(HexFormat.of().parseHex(content.earlierHash))
+                .put(HexFormat.of().parseHex(content.earlierHashes.getFirst()))
                 .putLong(content.verifiedMillis);
         ChecksummedFile.seal(slot, MAGIC);
         if (sequence == 0) {

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.metadata;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.keptlog.cluster.support.ClusterErrors;
+import java.util.OptionalLong;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The proof that this cluster wrote the newest commit of an archive: what the file {@code archive-{id}} is to a data directory. The value has a line that
+ * names its writer, and then the archive's own text. Only the writer that has opened it last can change it. Thread-safe.
+ */
+public final class ArchiveLineage {
+    private static final String PATH = ClusterMetadata.ROOT + "/archive-lineages/";
+
+    private final ClusterMetadata metadata;
+    private final String path;
+    private final String writer = UUID.randomUUID() + "\n";
+    private String content;
+    private long version;
+
+    private ArchiveLineage(ClusterMetadata metadata, String archiveId) {
+        this.metadata = metadata;
+        this.path = PATH + archiveId;
+        ClusterMetadata.Value value = metadata.getLatest(path);
+        this.content = value == null ? "" : contentOf(value);
+        this.version = value == null ? -1 : value.version();
+    }
+
+    private static String contentOf(ClusterMetadata.Value value) {
+        return value.text().substring(value.text().indexOf('\n') + 1);
+    }
+
+    /** @return null when the cluster has never written to this archive */
+    public static @Nullable String read(ClusterMetadata metadata, String archiveId) {
+        return new ArchiveLineage(metadata, archiveId).content();
+    }
+
+    /**
+     * Fences the former writer.
+     *
+     * @param requireTurn throws unless the caller may write. It runs between the read and the write, so a process that is frozen after it fences nobody
+     */
+    public static ArchiveLineage open(ClusterMetadata metadata, String archiveId, Runnable requireTurn) {
+        var opened = new ArchiveLineage(metadata, archiveId);
+        requireTurn.run();
+        opened.write(opened.content);
+        return opened;
+    }
+
+    /** @return null when the cluster has never written to this archive */
+    public synchronized @Nullable String content() {
+        return content.isEmpty() ? null : content;
+    }
+
+    /** @throws io.keptlog.domain.KeptlogException NOT_PRIMARY: another writer has opened it since */
+    public synchronized void write(String next) {
+        byte[] bytes = (writer + next).getBytes(UTF_8);
+        OptionalLong stored = metadata.replaceByUnique(path, bytes, version);
+        if (stored.isEmpty()) {
+            // An earlier write, whose answer was lost, may have been made.
+            stored = metadata.replaceByUnique(path, bytes, ownValue().version());
+        }
+        version = stored.orElseThrow(ArchiveLineage::fenced);
+        content = next;
+    }
+
+    /** @throws io.keptlog.domain.KeptlogException NOT_PRIMARY: another writer has opened it since */
+    public void requireOwn() {
+        var unused = ownValue();
+    }
+
+    private ClusterMetadata.Value ownValue() {
+        ClusterMetadata.Value now = metadata.getLatest(path);
+        if (now == null || !now.text().startsWith(writer)) {
+            throw fenced();
+        }
+        return now;
+    }
+
+    private static RuntimeException fenced() {
+        return ClusterErrors.notPrimary("Another broker has begun to write to the archive.");
+    }
+}
