@@ -4,6 +4,7 @@ package io.keptlog.compatibility;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.cluster.LocalCluster;
+import io.keptlog.storage.Format;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
@@ -22,13 +23,12 @@ class ClusterCompatibilityIT {
         try (var cluster = new LocalCluster(directory, 2);
                 var stored = new StoredCluster(cluster)) {
             stored.restore(set.resolve("cluster.zip"));
-            int version = stored.catalogVersion();
             CompatibilityTest.check(
                     set.resolve("cluster.answers"),
                     "--keptlog.cluster.metadata-uri=" + cluster.metadataUri(),
                     client -> LocalCluster.awaitSyncedBookies(client, 2),
                     "/replication_factor is 2 instead of 1");
-            assertThat(stored.catalogVersion()).isGreaterThan(version);
+            assertThat(stored.catalogVersion()).isEqualTo(Format.JOBS.catalogVersion());
         }
     }
 }

@@ -59,6 +59,9 @@ final class SampleData {
         if (client.get(first + "/topics/defaults/events").status() != 404) {
             new SampleEvents(this, first).write();
         }
+        if (client.get(first + "/topics/defaults/inboxes").status() != 404) {
+            new SampleJobs(this, first).write();
+        }
     }
 
     /** A reader who has seen this message, which a recovery has cut, is told so: the log remembers which start has written what. */
