@@ -28,7 +28,7 @@ class ClusterCompatibilityIT {
                     "--keptlog.cluster.metadata-uri=" + cluster.metadataUri(),
                     client -> LocalCluster.awaitSyncedBookies(client, 2),
                     "/replication_factor is 2 instead of 1");
-            assertThat(stored.catalogVersion()).isEqualTo(Format.JOBS.catalogVersion());
+            assertThat(stored.catalogFormat()).isEqualTo(Format.JOBS.catalogVersion());
         }
     }
 }

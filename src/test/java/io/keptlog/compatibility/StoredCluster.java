@@ -2,11 +2,13 @@
 package io.keptlog.compatibility;
 
 import io.keptlog.cluster.LocalCluster;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.zip.GZIPInputStream;
 import org.apache.bookkeeper.client.BookKeeper;
 import org.apache.bookkeeper.client.BookKeeperAdmin;
 import org.apache.bookkeeper.client.api.DigestType;
@@ -23,6 +25,7 @@ import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.ZooDefs;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.data.Stat;
+import tools.jackson.databind.json.JsonMapper;
 
 /**
  * What Keptlog keeps in ZooKeeper and BookKeeper, as raw bytes in a zip file: {@code metadata/…} has the values by their paths, {@code
@@ -42,9 +45,11 @@ final class StoredCluster implements AutoCloseable {
         bookKeeper = new BookKeeper(new ClientConfiguration().setMetadataServiceUri(cluster.bookKeeperUri()));
     }
 
-    /** Grows each time the catalog is written. */
-    int catalogVersion() throws Exception {
-        return zooKeeper.exists(CATALOG, false).getVersion();
+    /** Only for a catalog of format 2 or later, which is compressed. */
+    int catalogFormat() throws Exception {
+        try (var json = new GZIPInputStream(new ByteArrayInputStream(zooKeeper.getData(CATALOG, false, null)))) {
+            return JsonMapper.shared().readTree(json).get("format").asInt();
+        }
     }
 
     /** No broker may be running. */
