@@ -27,19 +27,30 @@ sealed interface Change {
     }
 
     /** A claim as it is now. If it is open, its lease begins when this change is applied. */
-    record Claim(long token, int userId, long leaseMillis, OffsetRuns offsets, OffsetRuns released, boolean open)
+    record Claim(long token, int userId, long leaseMillis, OffsetRuns offsets, OffsetRuns released, Status status)
             implements Change {
+        enum Status {
+            ENDED,
+            OPEN,
+            /** Open, and nobody knows which of its messages the worker has begun. */
+            PREFETCHED
+        }
+
+        boolean open() {
+            return status != Status.ENDED;
+        }
+
         /** The part of the token by which a message remembers its last claim. */
         int mark() {
             return (int) token;
         }
 
         Claim with(OffsetRuns newOffsets, OffsetRuns newReleased) {
-            return new Claim(token, userId, leaseMillis, newOffsets, newReleased, open);
+            return new Claim(token, userId, leaseMillis, newOffsets, newReleased, status);
         }
 
         Claim ended() {
-            return new Claim(token, userId, leaseMillis, offsets, released, false);
+            return new Claim(token, userId, leaseMillis, offsets, released, Status.ENDED);
         }
     }
 

@@ -3,6 +3,7 @@ package io.keptlog.claims;
 
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
+import io.keptlog.claims.Change.Claim.Status;
 import io.keptlog.domain.claims.Copy;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -18,7 +19,7 @@ import java.util.List;
  * <pre>
  * 1 finished  offsets
  * 2 marked    offsets, phase (0 waiting, 1 running, 2 dead), deliveries, alone, claim (4 bytes), pause, reason
- * 3 claim     token (8 bytes), user, lease, offsets, released offsets, open
+ * 3 claim     token (8 bytes), user, lease, offsets, released offsets, status (0 ended, 1 open, 2 open and prefetched)
  * 4 ended     token (8 bytes)
  * 5 guard     lease, boot id
  * 6 counts    dead letters, of these in a row, lost messages
@@ -45,6 +46,7 @@ final class ChangeCodec {
     private static final int MOVED = 12;
     private static final int TOTALS = 13;
     private static final int BUFFER_BYTES = 128;
+    private static final List<Status> STATUSES = List.of(Status.ENDED, Status.OPEN, Status.PREFETCHED);
 
     private ChangeCodec() {}
 
@@ -94,7 +96,7 @@ final class ChangeCodec {
                 out.writeUInt64NoTag(c.leaseMillis());
                 write(out, c.offsets());
                 write(out, c.released());
-                out.writeBoolNoTag(c.open());
+                out.writeUInt32NoTag(STATUSES.indexOf(c.status()));
             }
             case Change.Ended c -> {
                 out.writeUInt32NoTag(ENDED);
@@ -202,7 +204,12 @@ final class ChangeCodec {
                     in.readUInt64(),
                     in.readString());
             case CLAIM -> new Change.Claim(
-                    in.readFixed64(), in.readUInt32(), in.readUInt64(), offsets(in), offsets(in), in.readBool());
+                    in.readFixed64(),
+                    in.readUInt32(),
+                    in.readUInt64(),
+                    offsets(in),
+                    offsets(in),
+                    STATUSES.get(in.readUInt32()));
             case ENDED -> new Change.Ended(in.readFixed64());
             case RELEASED -> new Change.Released(in.readFixed64(), offsets(in));
             case GUARD -> new Change.Guard(in.readUInt64(), in.readString());

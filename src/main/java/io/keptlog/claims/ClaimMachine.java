@@ -130,16 +130,25 @@ final class ClaimMachine {
         for (Claim claim = state.claims.expired(now.millis());
                 claim != null;
                 claim = state.claims.expired(now.millis())) {
-            List<Job> jobs = held(claim);
+            expire(claim);
+        }
+        state.claims.forgetOld(now.millis());
+    }
+
+    /** Prefetched jobs may never have begun, so this delivery counts for none of them. If one has killed the worker, it does so again alone. */
+    private void expire(Claim claim) {
+        List<Job> jobs = held(claim);
+        if (claim.status() == Claim.Status.PREFETCHED) {
+            mark(jobs, job -> waiting(job, job.deliveries - 1, true, 0, LEASE_RAN_OUT));
+        } else {
             mark(
                     jobs,
                     job -> job.deliveries >= options.maxDeliveries()
                             ? dead(job, LEASE_RAN_OUT)
                             : waiting(job, job.deliveries, true, 0, LEASE_RAN_OUT));
             count(0, jobs.size());
-            change(new Change.Ended(claim.token()));
         }
-        state.claims.forgetOld(now.millis());
+        change(new Change.Ended(claim.token()));
     }
 
     /** Whether pauses were moved along with the wall clock since the last call. Only a snapshot stores that. */
@@ -202,8 +211,19 @@ final class ClaimMachine {
         }
     }
 
-    Window.Pick pick(int maxMessages, long maxBytes) {
-        return window.pick(maxMessages, maxBytes, this::comesAlone);
+    /**
+     * Nothing is prefetched while a broker of an earlier release could take over, because that one would count the delivery. Nor is it for a group
+     * that allows one delivery, because a crash would make it two.
+     */
+    Window.Wanted wanted(ClaimCall.Claim call) {
+        Integer prefetch = call.prefetch();
+        return prefetch != null && changes.storesJobs() && options.maxDeliveries() > 1
+                ? new Window.Wanted(call.maxMessages() + prefetch, call.maxBytes(), true)
+                : new Window.Wanted(call.maxMessages(), call.maxBytes(), false);
+    }
+
+    Window.Pick pick(Window.Wanted wanted) {
+        return window.pick(wanted, this::comesAlone);
     }
 
     /** Also the last delivery comes alone, so that a batch that fails again and again leaves only its bad job as a dead letter. */
@@ -212,7 +232,8 @@ final class ClaimMachine {
     }
 
     /** @param jobs from {@link #pick}, not empty */
-    Grant claim(List<Job> jobs, int userId, long leaseMillis) {
+    Grant claim(List<Job> jobs, ClaimCall.Claim call) {
+        long leaseMillis = call.leaseMillis();
         long token;
         do {
             token = random.nextLong();
@@ -228,7 +249,8 @@ final class ClaimMachine {
         Job first = jobs.getFirst();
         // Only an expired lease and an operator's retry of a single dead letter make a job come alone.
         boolean leaseExpired = first.alone && (first.claim != Job.BY_OPERATOR || first.reason.equals(LEASE_RAN_OUT));
-        var claim = new Claim(token, userId, leaseMillis, OffsetRuns.of(offsets), OffsetRuns.NONE, true);
+        Claim.Status status = jobs.size() > call.maxMessages() ? Claim.Status.PREFETCHED : Claim.Status.OPEN;
+        var claim = new Claim(token, call.userId(), leaseMillis, OffsetRuns.of(offsets), OffsetRuns.NONE, status);
         guard(leaseMillis);
         mark(
                 jobs,
@@ -339,7 +361,8 @@ final class ClaimMachine {
     Claim extend(ClaimCall.Extend call) {
         Claim claim = requireOpen(find(call.token(), call.userId()));
         long leaseMillis = Objects.requireNonNullElse(call.leaseMillis(), claim.leaseMillis());
-        var extended = new Claim(claim.token(), claim.userId(), leaseMillis, claim.offsets(), claim.released(), true);
+        var extended = new Claim(
+                claim.token(), claim.userId(), leaseMillis, claim.offsets(), claim.released(), claim.status());
         guard(leaseMillis);
         change(extended);
         return extended;

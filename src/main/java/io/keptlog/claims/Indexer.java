@@ -48,9 +48,9 @@ final class Indexer {
 
     /** The jobs for one claim. Reads on until it is full, or the log or the room is at its end. Null if it has found none yet, and must be called again. */
     @Nullable
-    List<Job> pick(ClaimMachine machine, int maxMessages, long maxBytes) {
+    List<Job> pick(ClaimMachine machine, Window.Wanted wanted) {
         var turn = Deadline.inMillis(CALL_MAX_MILLIS);
-        Window.Pick pick = pickKept(machine, maxMessages, maxBytes);
+        Window.Pick pick = pickKept(machine, wanted);
         for (int steps = 0; !pick.full() && (pick.jobs().isEmpty() || steps < STEPS_TO_FILL_MAX); steps++) {
             if (pick.jobs().isEmpty() && steps > 0 && (steps >= CALL_STEPS_MAX || turn.passed())) {
                 return null;
@@ -66,7 +66,7 @@ final class Indexer {
                 // The claim that needs the unreadable messages gets the error.
                 break;
             }
-            pick = pickKept(machine, maxMessages, maxBytes);
+            pick = pickKept(machine, wanted);
         }
         return pick.jobs();
     }
@@ -83,8 +83,8 @@ final class Indexer {
     }
 
     /** Passes the messages that were deleted after they had entered the window. */
-    private Window.Pick pickKept(ClaimMachine machine, int maxMessages, long maxBytes) {
-        Window.Pick pick = machine.pick(maxMessages, maxBytes);
+    private Window.Pick pickKept(ClaimMachine machine, Window.Wanted wanted) {
+        Window.Pick pick = machine.pick(wanted);
         for (Job deleted = firstDeleted(pick); deleted != null; deleted = firstDeleted(pick)) {
             List<Slice.Gap> gone;
             try (Slice slice = log.read(deleted.offset, 1, 1, Visibility.TOPIC)) {
@@ -95,7 +95,7 @@ final class Indexer {
                 break;
             }
             gone.forEach(gap -> missing(machine, gap));
-            pick = machine.pick(maxMessages, maxBytes);
+            pick = machine.pick(wanted);
         }
         return pick;
     }

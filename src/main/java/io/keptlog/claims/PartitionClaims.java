@@ -198,10 +198,9 @@ final class PartitionClaims {
     private Grant claim(ClaimCall.Claim call, Deadline deadline) {
         var half = Deadline.inNanos(deadline.remainingNanos() / 2);
         while (true) {
-            Stepped<Optional<Grant>> step = step(Caller.CLAIMER, deadline, machine -> Optional.ofNullable(
-                            pick(machine, call.maxMessages(), call.maxBytes()))
-                    .map(jobs ->
-                            jobs.isEmpty() ? Grant.NOTHING : machine.claim(jobs, call.userId(), call.leaseMillis())));
+            Stepped<Optional<Grant>> step =
+                    step(Caller.CLAIMER, deadline, machine -> Optional.ofNullable(pick(machine, machine.wanted(call)))
+                            .map(jobs -> jobs.isEmpty() ? Grant.NOTHING : machine.claim(jobs, call)));
             if (step.result.isPresent()) {
                 if (!step.result.get().isEmpty()) {
                     awaitLease(step.written, deadline);
@@ -216,8 +215,8 @@ final class PartitionClaims {
     }
 
     /** As {@link Indexer#pick}. */
-    private @Nullable List<Job> pick(ClaimMachine machine, int maxMessages, long maxBytes) {
-        return machine.mayClaim() ? indexer.pick(machine, maxMessages, maxBytes) : List.of();
+    private @Nullable List<Job> pick(ClaimMachine machine, Window.Wanted wanted) {
+        return machine.mayClaim() ? indexer.pick(machine, wanted) : List.of();
     }
 
     /** The lock is not fair, so a thread that takes it again at once would keep it. */
@@ -460,7 +459,7 @@ final class PartitionClaims {
 
     /** 0 if there is work now. */
     private long nextWorkMillis(ClaimMachine machine) {
-        List<Job> jobs = pick(machine, 1, 1);
+        List<Job> jobs = pick(machine, new Window.Wanted(1, 1, false));
         if (jobs == null) {
             return nowMillis();
         }

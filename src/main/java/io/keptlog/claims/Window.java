@@ -25,6 +25,8 @@ import org.jspecify.annotations.Nullable;
 final class Window {
     private static final Comparator<Job> BY_OFFSET = (a, b) -> Long.compare(a.offset, b.offset);
     private static final long KEY_OF_PARTITION = 1;
+    /** A prefetch follows a key over so many offsets at most. Beyond that, each job would cost a page and a read of its own. */
+    private static final int PREFETCH_REACH = 8 * Page.JOBS_MAX;
 
     private final JobPages pages = new JobPages();
     private final KeyIndex firstOfKey = new KeyIndex();
@@ -105,42 +107,62 @@ final class Window {
         return oldest;
     }
 
+    /**
+     * What one claim asks for.
+     *
+     * @param prefetches whether its worker needs only one job now. Then it gets as few keys as possible, because no other worker can have those
+     */
+    record Wanted(int maxMessages, long maxBytes, boolean prefetches) {}
+
     /** @param full whether a limit of the claim keeps further jobs out */
     record Pick(List<Job> jobs, boolean full) {}
 
     /**
-     * The oldest jobs that one claim can take.
+     * The oldest jobs that one claim can take, ascending.
      *
      * @param comesAlone whether a job must have its claim to itself
      */
-    Pick pick(int maxMessages, long maxBytes, Predicate<Job> comesAlone) {
+    Pick pick(Wanted wanted, Predicate<Job> comesAlone) {
+        int maxMessages = wanted.maxMessages;
         var picked = new ArrayList<Job>();
         var followers = new PriorityQueue<>(BY_OFFSET);
         Job head = next(Tally.READY, 0);
         long bytes = 0;
+        long reach = Long.MAX_VALUE;
+        boolean full = false;
         while (picked.size() < maxMessages) {
             Job next = followers.peek();
-            if (head != null && (next == null || head.offset < next.offset)) {
+            if (head != null && (next == null || (!wanted.prefetches && head.offset < next.offset))) {
                 next = head;
+                reach = wanted.prefetches ? head.offset + PREFETCH_REACH : reach;
                 head = picked.size() + 1 < maxMessages ? next(Tally.READY, head.offset + 1) : null;
             } else {
                 followers.poll();
             }
             if (next == null) {
-                return new Pick(picked, false);
+                break;
             }
             bytes += next.payloadBytes;
-            if (comesAlone.test(next) || bytes > maxBytes) {
-                return new Pick(picked.isEmpty() ? List.of(next) : picked, true);
+            if (comesAlone.test(next) || bytes > wanted.maxBytes) {
+                if (picked.isEmpty()) {
+                    picked.add(next);
+                }
+                full = true;
+                break;
             }
             picked.add(next);
+            if (next.after >= reach) {
+                full = true;
+                continue;
+            }
             // A worker takes the jobs of a claim by offset, so one that became due late waits for the next claim.
             Job follower = next.after > next.offset && picked.size() < maxMessages ? get(next.after) : null;
             if (follower != null && follower.phase == Phase.WAITING) {
                 followers.add(follower);
             }
         }
-        return new Pick(picked, true);
+        picked.sort(BY_OFFSET);
+        return new Pick(picked, full || picked.size() == maxMessages);
     }
 
     // --- changing ---

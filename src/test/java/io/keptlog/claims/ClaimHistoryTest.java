@@ -179,7 +179,11 @@ class ClaimHistoryTest {
         }
 
         private Grant claim(int max) {
-            Grant claim = node.call(new ClaimCall.Claim(USER, max, Long.MAX_VALUE, 1_000L * (1 + random.nextInt(5))));
+            long leaseMillis = 1_000L * (1 + random.nextInt(5));
+            Grant claim = node.call(
+                    max % 3 == 0
+                            ? new ClaimCall.Claim(USER, 1, Long.MAX_VALUE, leaseMillis, max - 1)
+                            : new ClaimCall.Claim(USER, max, Long.MAX_VALUE, leaseMillis));
             if (!claim.isEmpty()) {
                 check();
                 model.claimed(claim, node.millis);

@@ -22,6 +22,7 @@ import io.keptlog.domain.claims.Progress;
 import io.keptlog.domain.claims.Progress.DeadLetter;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.Format;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -65,6 +66,68 @@ class ClaimKeeperTest {
         assertThat(node.progress().blockingKeys()).containsExactly(new Progress.Blocking(0, 2));
         node.ack(first);
         assertThat(node.claim(9).offsets()).containsExactly(1, 5);
+    }
+
+    private Grant prefetch(int more) {
+        return node.call(new ClaimCall.Claim(USER, 1, Long.MAX_VALUE, LEASE, more));
+    }
+
+    @Test
+    void aPrefetchTakesFewKeysSoThatOtherWorkersHaveTheRest() {
+        given();
+        node.produce("a", "b", "c", "a", "b", "c", "a", "b", "c");
+        assertThat(prefetch(2).offsets()).containsExactly(0, 3, 6);
+        assertThat(prefetch(3).offsets()).containsExactly(1, 2, 4, 7);
+        assertThat(prefetch(3).isEmpty()).isTrue();
+    }
+
+    @Test
+    void aCrashCountsForNoPrefetchedJobAndTheKillerStillDiesAlone() {
+        given("maxDeliveries", 2);
+        node.produce("innocent", "killer", "unbegun");
+        Grant all = prefetch(9);
+        node.call(new ClaimCall.Extend(USER, all.token(), null));
+        node.kill();
+        assertThat(prefetch(9).isEmpty()).isTrue();
+        node.passes(LEASE + 1);
+        var seen = new ArrayList<String>();
+        for (Grant next = prefetch(9); !next.isEmpty(); next = prefetch(9)) {
+            assertThat(next.offsets()).hasSize(1);
+            assertThat(next.pastOrNone().leaseExpired()).isTrue();
+            seen.add(next.offsets()[0] + "/" + next.deliveries()[0]);
+            if (next.offsets()[0] == 1) {
+                node.passes(LEASE + 1);
+            } else {
+                node.ack(next);
+            }
+            node.restart(false);
+        }
+        assertThat(seen).containsExactly("0/1", "1/1", "1/2", "2/1");
+        assertThat(node.progress().deadLetters()).isOne();
+    }
+
+    @Test
+    void aPrefetchThatGetsOneJobIsAnOrdinaryClaim() {
+        given();
+        node.produce("a");
+        prefetch(9);
+        node.passes(LEASE + 1);
+        assertThat(prefetch(9).deliveries()).containsExactly(2);
+    }
+
+    @Test
+    void untilAllBrokersAreUpgradedNothingIsPrefetched() {
+        given();
+        node.catalog.upgradingFrom(Format.EVENTS);
+        node.produce("a", "b");
+        assertThat(prefetch(9).offsets()).containsExactly(0);
+    }
+
+    @Test
+    void aGroupThatAllowsOneDeliveryPrefetchesNothing() {
+        given("maxDeliveries", 1);
+        node.produce("a", "b");
+        assertThat(prefetch(9).offsets()).containsExactly(0);
     }
 
     @Test

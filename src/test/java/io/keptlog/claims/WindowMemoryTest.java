@@ -59,7 +59,8 @@ class WindowMemoryTest {
                 seen.add(machine.intake.describe(offset, key, 100 + random.nextInt(900), NOW.wallMillis(), 0));
             }
             machine.intake.add(seen);
-            Grant claim = machine.claim(machine.pick(200, Long.MAX_VALUE).jobs(), 0, 1_000);
+            var call = new ClaimCall.Claim(0, 200, Long.MAX_VALUE, 1_000);
+            Grant claim = machine.claim(machine.pick(machine.wanted(call)).jobs(), call);
             List<Long> failed = LongStream.of(claim.offsets())
                     .filter(o -> o % 2 == 0)
                     .boxed()

@@ -101,6 +101,7 @@ class ClientWorkerTest extends ClientFixture {
     void outlastsAnOutageAndRepeatsALostAcknowledgement() throws IOException {
         store("a");
         proxy.goAway();
+        proxy.next("&ack=", proxy.loseReply());
         proxy.next("/ack", FaultyProxy.refuse(503, "server_busy", 0), proxy.loseReply());
         var listener = new WorkerListener() {
             @Override

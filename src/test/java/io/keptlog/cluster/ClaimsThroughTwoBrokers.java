@@ -54,6 +54,15 @@ final class ClaimsThroughTwoBrokers {
             through.post("/jobs/skip", "{'state': 'scheduled', 'key': 'k'}").has("/count", 1);
         }
 
+        for (WorkGroup through : new WorkGroup[] {one, other}) {
+            through.post("/reset", "{'to': 'first'}").expect(204);
+            Reply two = through.claim("partition_id=0&prefetch=1").has("/events/1/text", "b");
+            Reply next = through.claim(
+                    "partition_id=0&ack=" + two.json().path("claim_id").asString());
+            assertThat(next.has("/events/0/text", "c").header("Keptlog-Ack"))
+                    .contains("stored_offset=1", "stored_in=ack_quorum");
+        }
+
         other.post("/reset", "{'to': 'first'}").expect(204);
         one.claim("partition_id=0").has("/events/0/text", "a");
         other.set("'paused': true").expect(204);

@@ -70,6 +70,64 @@ class ClaimControllerTest {
     }
 
     @Test
+    void oneRequestAcknowledgesAndClaimsAndHasTheReceiptAlsoWithoutAMessage() {
+        WorkGroup group = WorkGroup.create(root, root.newTopic(1, "consumer_offset_durability", "persisted"), "");
+        group.fill("a", "a");
+        Reply first = group.claim("ack=").expect(200);
+        assertThat(first.header("Keptlog-Ack")).isEmpty();
+        Reply second = group.claim("ack=" + id(first)).has("/events/0/offset", 1);
+        assertThat(second.header("Keptlog-Ack"))
+                .isEqualTo(
+                        "partition_id=0, messages=1, stored_offset=0, durability=persisted, stored_in=stable_storage, copies=1");
+        for (int i = 0; i < 2; i++) {
+            assertThat(group.claim("ack=" + id(second)).expect(204).header("Keptlog-Ack"))
+                    .contains("stored_offset=1");
+        }
+        group.get().has("/lag_messages", 0).has("/done", 2);
+    }
+
+    @Test
+    void aRequestWhoseAcknowledgementIsRefusedClaimsNothingAndABadOneAcknowledgesNothing() {
+        WorkGroup group = group("").fill("a", "b", "c");
+        Reply released = group.claim("");
+        Reply open = group.claim("");
+        group.say(released, "release", "{'outcome': 'return'}").expect(200);
+        group.claim("ack=" + id(released)).refused(409, 409, "claim_expired");
+        group.claim("ack=null").refused(400);
+        group.as(root.login(poller(), "a word")).claim("ack=" + id(open)).refused(403);
+        group.claim("wait=soon&ack=" + id(open)).refused(400);
+        group.get().has("/claimed", 1).has("/done", 0);
+        assertThat(group.claim("partition_id=9&ack=" + id(open)).refused(404).header("Keptlog-Ack"))
+                .contains("messages=1");
+    }
+
+    @Test
+    void theAcknowledgementDoesNotWaitForTheNextMessage() throws Exception {
+        WorkGroup group = group("").fill("a");
+        String id = id(group.claim(""));
+        var next = CompletableFuture.supplyAsync(() -> group.claim("wait=60s&ack=" + id));
+        await().atMost(SOON).untilAsserted(() -> group.get().has("/done", 1));
+        group.fill("b");
+        next.get(60, TimeUnit.SECONDS).has("/events/0/text", "b");
+    }
+
+    @Test
+    void aPrefetchNamesTheOrderAndExcludesABatch() {
+        WorkGroup group = group("'order': 'none'").fill("a", "b", "c");
+        group.claim("prefetch=1&max_messages=2").refused(400);
+        group.claim("prefetch=1", "Accept", Client.BYTES).refused(400);
+        group.claim("prefetch=true").refused(400);
+        Reply claim = group.claim("prefetch=1");
+        assertThat(WorkGroup.offsets(claim)).containsExactly(0L, 1L);
+        assertThat(claim.header("Keptlog-Order")).isEqualTo("none");
+        assertThat(WorkGroup.offsets(group.claim("prefetch=4294967295"))).containsExactly(2L);
+    }
+
+    private static String id(Reply claim) {
+        return claim.json().path("claim_id").asString();
+    }
+
+    @Test
     void keysRunInParallelAndEachKeepsItsOrder() {
         WorkGroup group = group("").fill("a", "a", "a", "b");
         Reply first = group.claim("max_messages=2");

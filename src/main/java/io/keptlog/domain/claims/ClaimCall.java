@@ -26,8 +26,16 @@ public sealed interface ClaimCall<R> {
         }
     }
 
-    /** @param maxBytes of the payloads; the first message is taken whatever its size */
-    record Claim(int userId, int maxMessages, long maxBytes, long leaseMillis) implements ClaimCall<Grant> {
+    /**
+     * @param maxBytes of the payloads; the first message is taken whatever its size
+     * @param prefetch further messages, which the worker may never begin. A broker of an earlier release ignores this, and grants none
+     */
+    record Claim(int userId, int maxMessages, long maxBytes, long leaseMillis, @Nullable Integer prefetch)
+            implements ClaimCall<Grant> {
+        public Claim(int userId, int maxMessages, long maxBytes, long leaseMillis) {
+            this(userId, maxMessages, maxBytes, leaseMillis, null);
+        }
+
         @Override
         public Class<Grant> replyType() {
             return Grant.class;

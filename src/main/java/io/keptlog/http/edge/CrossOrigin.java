@@ -39,6 +39,8 @@ final class CrossOrigin {
             "Iggy-Durability",
             "Iggy-View",
             "Keptlog-Claim-Id",
+            "Keptlog-Ack",
+            "Keptlog-Order",
             "Keptlog-Content-Type",
             "Keptlog-Content-Type-Base64",
             "Keptlog-Count",

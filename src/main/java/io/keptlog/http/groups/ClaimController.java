@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.groups;
 
-import com.fasterxml.jackson.annotation.JsonInclude;
 import io.keptlog.access.AccessControl;
-import io.keptlog.domain.Durability.Evidence;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
 import io.keptlog.domain.claims.GroupOptions;
-import io.keptlog.domain.claims.Settled;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
@@ -258,31 +255,5 @@ class ClaimController {
         response.setContentType(MediaType.APPLICATION_JSON_VALUE);
         response.setContentLength(json.length);
         response.getOutputStream().write(json);
-    }
-
-    record ReceiptReply(
-            int partitionId,
-            int messages,
-            @Nullable Long storedOffset,
-            @JsonInclude(JsonInclude.Include.NON_DEFAULT) long leaseMs,
-            String durability,
-            String storedIn,
-            int copies,
-            @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Long ledgerId,
-            @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Long entryId) {
-        static ReceiptReply of(Receipt receipt) {
-            Settled settled = receipt.settled();
-            Evidence evidence = settled.evidence();
-            return new ReceiptReply(
-                    receipt.partitionId(),
-                    settled.messages(),
-                    settled.storedOffset() < 0 ? null : Long.valueOf(settled.storedOffset()),
-                    settled.leaseMillis(),
-                    evidence.durability().wireName(),
-                    WireValues.word(evidence.storedIn()),
-                    evidence.copies(),
-                    evidence.ledgerId(),
-                    evidence.entryId());
-        }
     }
 }

@@ -32,6 +32,7 @@ import io.keptlog.service.groups.ClaimService;
 import io.keptlog.service.groups.ClaimService.ClaimRequest;
 import io.keptlog.service.groups.ClaimService.Claimed;
 import io.keptlog.service.groups.ClaimService.GroupName;
+import io.keptlog.service.groups.ClaimService.Receipt;
 import io.keptlog.service.groups.GroupOption;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
@@ -54,7 +55,8 @@ import org.springframework.web.HttpMediaTypeNotAcceptableException;
 class ClaimHandler {
     private static final Logger LOG = LoggerFactory.getLogger(ClaimHandler.class);
     private static final Extras.Known KNOWN = new Extras.Known(
-            Set.of("max_messages", "max_bytes", "wait", "lease", "partition_id", "payload"), List.of());
+            Set.of("max_messages", "max_bytes", "wait", "lease", "partition_id", "payload", "ack", "prefetch"),
+            List.of());
     private static final List<MediaType> OFFERED =
             List.of(MediaType.APPLICATION_JSON, MediaType.APPLICATION_OCTET_STREAM);
     /** Proxies allow 4 KiB for the whole head of a reply. */
@@ -108,10 +110,14 @@ class ClaimHandler {
         boolean raw = Accept.of(request).choose(OFFERED).equals(MediaType.APPLICATION_OCTET_STREAM);
         boolean exactBytes = ReadEventsHandler.exactBytes(request.getParameter("payload"));
         ClaimRequest wanted = claimRequest(group, raw, request);
+        acknowledge(wanted, request.getParameter("ack"), response);
         Claimed claimed = await(wanted, request, response);
         if (claimed == null) {
             response.setStatus(HttpServletResponse.SC_NO_CONTENT);
             return;
+        }
+        if (wanted.prefetch() != null) {
+            response.setHeader("Keptlog-Order", WireValues.word(claimed.order()));
         }
         boolean written = false;
         try {
@@ -129,6 +135,19 @@ class ClaimHandler {
             if (!written) {
                 giveBack(wanted, claimed);
             }
+        }
+    }
+
+    /**
+     * Before any wait. The receipt is a header, so that it also comes with a 204, and with an error of the claim that follows.
+     *
+     * @param claimId empty in the first round of a worker's loop
+     */
+    private void acknowledge(ClaimRequest wanted, @Nullable String claimId, HttpServletResponse response) {
+        if (claimId != null && !claimId.isEmpty()) {
+            Receipt receipt = claims.settle(
+                    wanted.name(), claimId, token -> new ClaimCall.Acknowledge(wanted.userId(), token, null));
+            response.setHeader("Keptlog-Ack", ReceiptReply.of(receipt).header());
         }
     }
 
@@ -189,10 +208,27 @@ class ClaimHandler {
                 group,
                 access.caller().userId(),
                 (int) Math.min(maxMessages, ClaimCall.MESSAGES_MAX),
+                prefetch(request.getParameter("prefetch"), raw, maxMessages),
                 maxBytes(request.getParameter("max_bytes")),
                 Duration.ofMillis(waitMillis),
                 leaseMillis(request.getParameter("lease")),
                 partition == null ? null : Long.valueOf(WireValues.u32(partition, "partition_id")));
+    }
+
+    private static @Nullable Integer prefetch(@Nullable String text, boolean raw, long maxMessages) {
+        long prefetch = WireValues.u32(text, "prefetch", 0);
+        if (prefetch == 0) {
+            return null;
+        }
+        if (raw || maxMessages > 1) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    raw
+                            ? "'prefetch' cannot be combined with Accept: application/octet-stream, whose body is one payload."
+                            : "Send 'max_messages' for messages that all begin at once, or 'prefetch' for those that may never begin, but not both.",
+                    "prefetch");
+        }
+        return (int) Math.min(prefetch, ClaimCall.MESSAGES_MAX - 1);
     }
 
     private static long maxBytes(@Nullable String text) {

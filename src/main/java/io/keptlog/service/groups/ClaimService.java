@@ -16,6 +16,7 @@ import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimId;
 import io.keptlog.domain.claims.Grant;
+import io.keptlog.domain.claims.GroupOptions.Order;
 import io.keptlog.domain.claims.Settled;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
@@ -67,6 +68,7 @@ public final class ClaimService {
     public record GroupName(Identifier stream, Identifier topic, Identifier group) {}
 
     /**
+     * @param prefetch as for {@link ClaimCall.Claim}; null for none
      * @param maxBytes of the payloads; the first message is taken whatever its size
      * @param leaseMillis null for the group's lease
      * @param partitionId unsigned 32-bit number; null for any partition
@@ -75,13 +77,14 @@ public final class ClaimService {
             GroupName name,
             int userId,
             int maxMessages,
+            @Nullable Integer prefetch,
             long maxBytes,
             Duration waitFor,
             @Nullable Long leaseMillis,
             @Nullable Long partitionId) {}
 
     /** A claim and the way to its messages. */
-    public record Claimed(String claimId, int partitionId, Grant grant, JobMessages messages) {}
+    public record Claimed(String claimId, int partitionId, Order order, Grant grant, JobMessages messages) {}
 
     record Group(TopicEntry topic, GroupEntry entry) {
         static Group find(CatalogState state, GroupName name) {
@@ -179,7 +182,8 @@ public final class ClaimService {
                 Grant grant = router.call(
                         partition,
                         groupId.groupId(),
-                        new ClaimCall.Claim(request.userId, request.maxMessages, request.maxBytes, leaseMillis),
+                        new ClaimCall.Claim(
+                                request.userId, request.maxMessages, request.maxBytes, leaseMillis, request.prefetch),
                         deadline);
                 if (grant.isEmpty()) {
                     return ClaimWaiters.Attempt.EMPTY;
@@ -188,6 +192,7 @@ public final class ClaimService {
                 found = new Claimed(
                         claimId,
                         partitionId,
+                        group.entry.options().order(),
                         grant,
                         new JobMessages(
                                 catalog,

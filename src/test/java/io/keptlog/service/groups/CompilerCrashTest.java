@@ -4,6 +4,7 @@ package io.keptlog.service.groups;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.claims.Grant;
+import io.keptlog.domain.claims.GroupOptions.Order;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.RecordLayout;
 import io.keptlog.domain.message.Slice;
@@ -87,7 +88,8 @@ class CompilerCrashTest {
             Arrays.fill(deliveries, 1);
             var grant = new Grant(1, 1, offsets, deliveries, List.of(), null);
             writer.writeClaim(
-                    new ClaimService.Claimed("c", 0, grant, new JobMessages(null, null, log, offsets, Map.of())),
+                    new ClaimService.Claimed(
+                            "c", 0, Order.KEY, grant, new JobMessages(null, null, log, offsets, Map.of())),
                     false,
                     OutputStream.nullOutputStream());
         }

@@ -3,6 +3,7 @@ package io.keptlog.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.keptlog.client.internal.Answer;
 import io.keptlog.client.internal.Request;
 import io.keptlog.client.internal.Retry;
 import io.keptlog.client.internal.ServerRefused;
@@ -14,7 +15,7 @@ import java.util.List;
 import java.util.Map;
 import tools.jackson.databind.JsonNode;
 
-/** The events of one claim, and the calls that settle them. Each call can be repeated after a lost reply. For one thread. */
+/** The events of one claim, and the calls that settle them. Each call can be repeated after a lost reply. Thread-safe. */
 final class Claim {
     private static final String DELAY = "delay";
     private static final String MIN_DELAY = "min_delay";
@@ -26,7 +27,11 @@ final class Claim {
     /** The server remembers a finished claim for this long. */
     private static final Duration SETTLE_MAX = Duration.ofMinutes(5);
 
+    final String id;
     final String path;
+    /** The group's option, if events were prefetched; else empty. */
+    final String order;
+
     final long leaseMillis;
     /** Whether an earlier lease on its event has run out, perhaps because the event killed its worker. */
     final boolean followsExpiredLease;
@@ -36,14 +41,22 @@ final class Claim {
     private final Connection connection;
     private final WorkerListener listener;
 
-    Claim(Connection connection, String groupPath, JsonNode reply, WorkerListener listener) {
+    Claim(Connection connection, String groupPath, Answer answer, WorkerListener listener) throws IOException {
+        JsonNode reply = answer.json();
         this.connection = connection;
         this.listener = listener;
-        path = groupPath + "/claims" + Request.path(reply.path("claim_id").asString(""));
+        id = reply.path("claim_id").asString("");
+        path = groupPath + "/claims" + Request.path(id);
+        order = String.join(",", answer.header("Keptlog-Order"));
         leaseMillis = reply.path("lease_ms").asLong(0);
         followsExpiredLease = reply.path("lease_expired").asBoolean(false);
         events = Event.allOf(reply);
         gaps = Gap.allOf(reply);
+    }
+
+    /** False if the claim may have messages that could not be read. They must not be acknowledged with its events. */
+    boolean isWhole() {
+        return gaps.isEmpty();
     }
 
     void acknowledge(List<Event> done) throws InterruptedException {

@@ -34,32 +34,25 @@ final class Delivery {
 
     /** @param limit for one call */
     void handle(BatchHandler handler, Duration limit, BooleanSupplier mayStart) {
-        while (done < end && mayStart.getAsBoolean() && lease.enter(limit)) {
+        while (done < end && mayStart.getAsBoolean()) {
             List<Event> part = List.copyOf(events.subList(done, Math.min(end, done + step)));
-            Throwable thrown = call(handler, part);
-            Lease.State state = lease.leave();
-            if (state == Lease.State.CANCELLED) {
-                // The shutdown is not the event's fault.
-                return;
-            } else if (state == Lease.State.LOST) {
-                // A handler that catches its interrupt and returns has not done the work.
-                var interrupt = new InterruptedException("The handler's time was up, or its claim was lost.");
-                fail(done, part.size(), thrown == null ? interrupt : thrown);
-            } else if (thrown == null) {
+            Lease.Result result = lease.call(handler, part, limit);
+            Throwable thrown = result.failure();
+            if (result.isDone()) {
                 done += part.size();
+            } else if (thrown == null) {
+                return;
+            } else if (result.state() == Lease.State.LOST) {
+                fail(done, part.size(), thrown);
             } else {
                 blame(part, thrown);
             }
         }
     }
 
-    private static @Nullable Throwable call(BatchHandler handler, List<Event> part) {
-        try {
-            handler.handle(part);
-            return null;
-        } catch (Throwable failure) {
-            return failure;
-        }
+    /** The events that are done. If these are all, the caller may acknowledge them itself instead of calling {@link #settle}. */
+    int done() {
+        return done;
     }
 
     private void blame(List<Event> part, Throwable thrown) {

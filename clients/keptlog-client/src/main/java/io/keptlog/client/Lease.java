@@ -6,7 +6,10 @@ import io.keptlog.client.internal.Request;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
@@ -15,8 +18,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Extends one claim while its events are handled, and interrupts the handler when it should stop. The worker's thread, the timer and a
- * shutdown call it; an interrupt reaches the worker's thread only between {@link #enter} and {@link #leave}.
+ * Extends one claim while its events are handled, and interrupts the handlers when they should stop. The worker's threads, the timer and a
+ * shutdown call it; an interrupt reaches a worker's thread only during {@link #call}.
  */
 final class Lease implements AutoCloseable {
     private static final int EXTENSIONS_PER_LEASE = 3;
@@ -30,18 +33,35 @@ final class Lease implements AutoCloseable {
     private final String claimPath;
     private final long intervalMillis;
     private final Backoff backoff = new Backoff();
+    private final Set<Call> calls = new HashSet<>();
     private @Nullable Future<?> extension;
-    private @Nullable Future<?> handlerLimit;
-    private @Nullable Thread handler;
+    private Runnable onClose = () -> {};
     private State state = State.HELD;
 
     enum State {
         HELD,
         /** The worker shuts down and cannot wait for the handler. The lease is still extended. */
         CANCELLED,
-        /** The handler's time is up, or the server has ended the claim. */
+        /** A handler's time is up, or the server has ended the claim. */
         LOST,
         CLOSED
+    }
+
+    /**
+     * How a call of the handler has ended.
+     *
+     * @param state {@code CANCELLED} also if it has not started
+     * @param failure null if it has done its work, or was cancelled
+     */
+    record Result(State state, @Nullable Throwable failure) {
+        boolean isDone() {
+            return state == State.HELD && failure == null;
+        }
+    }
+
+    private static final class Call {
+        final Thread thread = Thread.currentThread();
+        State state = State.HELD;
     }
 
     /**
@@ -65,7 +85,10 @@ final class Lease implements AutoCloseable {
         this.intervalMillis = leaseMillis / EXTENSIONS_PER_LEASE;
     }
 
-    void start() {
+    /** @param open has this lease until it is closed */
+    synchronized void start(Set<Lease> open) {
+        open.add(this);
+        onClose = () -> open.remove(this);
         extendAfter(intervalMillis);
     }
 
@@ -102,22 +125,46 @@ final class Lease implements AutoCloseable {
         }
     }
 
-    /** Returns false if the handler must not start. */
-    synchronized boolean enter(Duration limit) {
-        if (state != State.HELD) {
-            return false;
+    /** Calls the handler on this thread, unless the lease has ended. */
+    Result call(BatchHandler handler, List<Event> events, Duration limit) {
+        var call = new Call();
+        if (!enter(call)) {
+            return new Result(State.CANCELLED, null);
         }
-        handler = Thread.currentThread();
-        handlerLimit = timer.schedule(() -> end(State.LOST), limit.toNanos(), TimeUnit.NANOSECONDS);
-        return true;
+        Future<?> timeout = timer.schedule(() -> timeOut(call), limit.toNanos(), TimeUnit.NANOSECONDS);
+        Throwable thrown = null;
+        try {
+            handler.handle(events);
+        } catch (Throwable failure) {
+            thrown = failure;
+        }
+        State ended = leave(call);
+        cancel(timeout);
+        if (ended == State.LOST && thrown == null) {
+            // A handler that catches its interrupt and returns has not done the work.
+            thrown = new InterruptedException("The handler's time was up, or its claim was lost.");
+        }
+        // A shutdown is not the event's fault.
+        return new Result(ended, ended == State.CANCELLED ? null : thrown);
+    }
+
+    private synchronized boolean enter(Call call) {
+        return state == State.HELD && calls.add(call);
     }
 
     /** Also clears an interrupt that was meant for the handler. */
-    synchronized State leave() {
-        handler = null;
-        cancel(handlerLimit);
+    private synchronized State leave(Call call) {
+        calls.remove(call);
         var unused = Thread.interrupted();
-        return state;
+        return call.state;
+    }
+
+    /** Other calls keep their own time. They began only a moment later, so the rest of the lease is enough for them. */
+    private synchronized void timeOut(Call call) {
+        if (calls.contains(call) && call.state == State.HELD) {
+            state = State.LOST;
+            interrupt(call, State.LOST);
+        }
     }
 
     synchronized boolean isLost() {
@@ -127,17 +174,21 @@ final class Lease implements AutoCloseable {
     synchronized void end(State why) {
         if (state == State.HELD) {
             state = why;
-            if (handler != null) {
-                handler.interrupt();
-                onInterrupt.accept(handler);
-            }
         }
+        calls.stream().filter(call -> call.state == State.HELD).forEach(call -> interrupt(call, why));
+    }
+
+    private void interrupt(Call call, State why) {
+        call.state = why;
+        call.thread.interrupt();
+        onInterrupt.accept(call.thread);
     }
 
     @Override
     public synchronized void close() {
         state = State.CLOSED;
         cancel(extension);
+        onClose.run();
     }
 
     private static void cancel(@Nullable Future<?> task) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
-import io.keptlog.client.internal.Answer;
 import io.keptlog.client.internal.Backoff;
 import io.keptlog.client.internal.Request;
 import io.keptlog.client.internal.ServerRefused;
@@ -30,12 +29,12 @@ import org.jspecify.annotations.Nullable;
  * Handles the events of a topic together with the other workers of its group, in any number of processes. Each of its threads claims events,
  * calls the handler, and acknowledges or releases them; leases are extended meanwhile. The group's {@code order} decides what may run in
  * parallel: by default, everything but the events of one key. A group that does not exist at the start is created.
+ * <p>While events take only a few milliseconds, the worker claims several at once and its threads share them. It gives back those that it has not
+ * started after 100 ms, and a crash does not count as their delivery. {@link Builder#maxMessages} turns this off.
  * <p>An event whose lease has run out may have killed its last worker, so it runs alone: the other threads wait until it is done.
  * <p>A worker outlasts restarts and failovers. Its threads keep the JVM alive until it is closed. Thread-safe.
  */
 public final class Worker implements AutoCloseable {
-    /** A shutdown lets a waiting claim end, because cancelling it could lose a reply and delay its events by a lease. */
-    private static final Duration CLAIM_WAIT = Duration.ofSeconds(1);
     /** For the calls that give events back after the shutdown timeout. */
     private static final Duration GRACE = Duration.ofSeconds(5);
 
@@ -43,10 +42,10 @@ public final class Worker implements AutoCloseable {
 
     private final Connection connection;
     private final String groupPath;
-    private final Request claimRequest;
-    private final Request createGroup;
+    private final Claims claims;
     private final BatchHandler handler;
     private final boolean inBatches;
+    private final boolean prefetches;
     private final WorkerListener listener;
     private final Duration handlerTimeout;
     private final Duration shutdownTimeout;
@@ -55,6 +54,8 @@ public final class Worker implements AutoCloseable {
     private final ScheduledThreadPoolExecutor timer;
     private final ThreadPoolExecutor extensions;
     private final Turns turns = new Turns();
+    private final Pace pace = new Pace();
+    private final Sharing sharing = new Sharing();
     private final AtomicInteger running;
     private final Connection.Part part = new Connection.Part(true, this::stop, this::close);
     private final Set<Lease> leases = ConcurrentHashMap.newKeySet();
@@ -62,7 +63,6 @@ public final class Worker implements AutoCloseable {
     private final CompletableFuture<Void> termination = new CompletableFuture<>();
     private final Outage outage;
     private final AtomicReference<@Nullable Throwable> fatal = new AtomicReference<>();
-    private volatile boolean groupExisted;
 
     private Worker(Builder settings, BatchHandler handler, boolean inBatches) {
         this.handler = handler;
@@ -74,19 +74,16 @@ public final class Worker implements AutoCloseable {
         handlerTimeout = settings.handlerTimeout;
         shutdownTimeout = settings.shutdownTimeout;
         int maxMessages = Objects.requireNonNullElse(settings.maxMessages, inBatches ? BATCH_EVENTS : 1);
-        String query = "?payload=base64&max_messages=" + maxMessages + "&wait=" + CLAIM_WAIT.toMillis() + "ms"
-                + settings.lease + settings.partition;
-        claimRequest = Request.of(
-                "POST",
-                groupPath + "/claims" + query,
-                connection.requestTimeout().plus(CLAIM_WAIT));
-        createGroup = Request.json(
+        prefetches = settings.maxMessages == null && !inBatches;
+        Request createGroup = Request.json(
                 "POST",
                 settings.topicPath + "/consumer-groups",
                 settings.groupOptions.isEmpty()
                         ? Map.of("name", settings.group)
                         : Map.of("name", settings.group, "options", settings.groupOptions),
                 connection.requestTimeout());
+        String parameters = "&max_messages=" + maxMessages + settings.lease + settings.partition;
+        claims = new Claims(connection, groupPath, parameters, createGroup, listener);
         threads = settings.threadFactory == null
                 ? new NamedThreads("keptlog-worker-" + settings.group, false)
                 : new NamedThreads(settings.threadFactory);
@@ -122,7 +119,7 @@ public final class Worker implements AutoCloseable {
             while (turns.begin()) {
                 long pauseMillis;
                 try {
-                    pauseMillis = claimAndHandle(backoff);
+                    pauseMillis = takeTurn(backoff);
                 } finally {
                     turns.end();
                 }
@@ -140,12 +137,38 @@ public final class Worker implements AutoCloseable {
         }
     }
 
-    /** Returns the pause before the next claim. */
-    private long claimAndHandle(Backoff backoff) throws InterruptedException {
-        long startNanos = System.nanoTime();
-        Claim claim;
+    /** A claim whose events are all done, and whose lease runs until they are acknowledged. */
+    private record Done(Claim claim, Lease lease) implements AutoCloseable {
+        @Override
+        public void close() {
+            lease.close();
+        }
+    }
+
+    /** Goes from claim to claim while each request can acknowledge the one before. Returns the pause before the next turn. */
+    private long takeTurn(Backoff backoff) throws InterruptedException {
         try {
-            claim = claim();
+            SharedClaim joined = sharing.join();
+            Done done = joined == null ? null : work(joined);
+            for (boolean mustClaim = joined == null; mustClaim || done != null; mustClaim = false) {
+                long startNanos = System.nanoTime();
+                Claim claim = claimAfter(done);
+                if (claim == null) {
+                    return 0;
+                }
+                outage.succeeded();
+                backoff.reset();
+                claim.gaps.forEach(listener::onGap);
+                if (claim.events.isEmpty()) {
+                    pace.reset();
+                    turns.share();
+                    listener.onIdle();
+                    // A server that shuts down answers at once.
+                    return System.nanoTime() - startNanos < Claims.WAIT.toNanos() / 2 ? backoff.nextMillis(null) : 0;
+                }
+                done = handle(claim);
+            }
+            return 0;
         } catch (IOException e) {
             turns.share();
             if (isFinal(e)) {
@@ -154,50 +177,53 @@ public final class Worker implements AutoCloseable {
                 outage.failed(e);
             }
             return backoff.nextMillis(e);
+        } finally {
+            sharing.claimed(null);
         }
-        outage.succeeded();
-        backoff.reset();
-        claim.gaps.forEach(listener::onGap);
-        if (claim.events.isEmpty()) {
-            turns.share();
-            listener.onIdle();
-            // A server that shuts down answers at once.
-            return System.nanoTime() - startNanos < CLAIM_WAIT.toNanos() / 2 ? backoff.nextMillis(null) : 0;
-        }
-        try (var lease =
-                new Lease(connection, timer, extensions, outage, turns::abandon, claim.path, claim.leaseMillis)) {
-            leases.add(lease);
-            try {
-                lease.start();
-                handle(claim, lease);
-            } finally {
-                leases.remove(lease);
-            }
-        }
-        return 0;
     }
 
-    private Claim claim() throws IOException, InterruptedException {
-        // A group that is deleted later stays deleted: a new one would handle the whole topic again.
-        boolean mayCreate = !groupExisted;
-        Answer answer;
+    /** As {@link Claims#next}. A worker that must hold still, or has enough, only acknowledges. */
+    private @Nullable Claim claimAfter(@Nullable Done done) throws IOException, InterruptedException {
+        try (done) {
+            if (turns.mayStart() && (done == null || sharing.claimAgain())) {
+                return claims.next(done == null ? null : done.claim, prefetches ? pace.events() - 1 : 0);
+            }
+            if (done != null) {
+                done.claim.acknowledge(done.claim.events);
+            }
+            return null;
+        }
+    }
+
+    /** Returns null if this thread has nothing left to acknowledge. */
+    private @Nullable Done handle(Claim claim) throws InterruptedException {
+        var lease = new Lease(connection, timer, extensions, outage, turns::abandon, claim.path, claim.leaseMillis);
+        lease.start(leases);
+        if (prefetches && claim.events.size() > 1) {
+            var shared = new SharedClaim(claim, lease, pace, listener);
+            shared.limitBy(timer.schedule(
+                    () -> extensions.execute(() -> timeUp(shared)),
+                    SharedClaim.HOLD_MAX.toNanos(),
+                    TimeUnit.NANOSECONDS));
+            sharing.claimed(shared);
+            return work(shared);
+        }
+        sharing.claimed(null);
+        boolean allDone = false;
         try {
-            answer = connection.send(claimRequest);
-        } catch (ServerRefused e) {
-            if (!mayCreate
-                    || !e.code().startsWith("consumer_group_")
-                    || e.status() != HttpURLConnection.HTTP_NOT_FOUND) {
-                throw e;
+            allDone = deliver(claim, lease);
+            return allDone ? new Done(claim, lease) : null;
+        } finally {
+            if (!allDone) {
+                lease.close();
             }
-            Admin.createIfAbsent(connection, createGroup);
-            answer = connection.send(claimRequest);
         }
-        groupExisted = true;
-        return new Claim(connection, groupPath, answer.json(), listener);
     }
 
-    private void handle(Claim claim, Lease lease) throws InterruptedException {
+    /** Returns true if all events are done. Otherwise it settles them. */
+    private boolean deliver(Claim claim, Lease lease) throws InterruptedException {
         var delivery = new Delivery(claim, lease, inBatches);
+        long startNanos = System.nanoTime();
         if (turns.beginHandling(claim.followsExpiredLease)) {
             try {
                 delivery.handle(handler, handlerTimeout, turns::mayStart);
@@ -205,7 +231,32 @@ public final class Worker implements AutoCloseable {
                 turns.endHandling();
             }
         }
-        delivery.settle(listener);
+        boolean allDone = delivery.done() == claim.events.size();
+        pace.handled(delivery.done(), allDone, System.nanoTime() - startNanos);
+        if (!allDone) {
+            delivery.settle(listener);
+        }
+        return allDone;
+    }
+
+    private @Nullable Done work(SharedClaim shared) throws InterruptedException {
+        boolean allowed = turns.beginHandling(false);
+        try {
+            boolean last = shared.work(handler, handlerTimeout, () -> allowed && turns.mayStart(), turns::endHandling);
+            return last ? new Done(shared.claim, shared.lease) : null;
+        } finally {
+            turns.endHandling();
+        }
+    }
+
+    private void timeUp(SharedClaim shared) {
+        try {
+            shared.timeUp();
+        } catch (InterruptedException shutDown) {
+            Thread.currentThread().interrupt();
+        } catch (RuntimeException | Error e) {
+            stopForDefect(e);
+        }
     }
 
     private void stopForDefect(Throwable defect) {
@@ -329,7 +380,7 @@ public final class Worker implements AutoCloseable {
 
         /**
          * How many events a thread claims at once, up to 1,000. It handles them in turn and acknowledges them together: more are faster, and
-         * more come again after a crash. The default is 1, and 100 for {@link #startBatch}.
+         * more come again after a crash. By default the worker takes one, or as many as it handles in 20 ms; {@link #startBatch} takes 100.
          */
         public Builder maxMessages(int events) {
             maxMessages = Require.between(events, 1, 1_000, "maxMessages");

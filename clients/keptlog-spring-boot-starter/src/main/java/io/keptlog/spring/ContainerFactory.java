@@ -84,10 +84,12 @@ final class ContainerFactory {
         Worker.Builder worker = client.newWorker(first.stream(), first.topic(), first.group())
                 .concurrency(shared(listeners, "concurrency", ListenerEndpoint::concurrency)
                         .orElse(defaults.concurrency()))
-                .maxMessages(shared(listeners, "maxMessages", ListenerEndpoint::maxMessages)
-                        .orElse(isBatch ? Math.max(BATCH_MESSAGES, defaults.maxMessages()) : defaults.maxMessages()))
                 .handlerTimeout(defaults.handlerTimeout())
                 .shutdownTimeout(properties.shutdownTimeout());
+        shared(listeners, "maxMessages", ListenerEndpoint::maxMessages)
+                .or(() -> Optional.ofNullable(defaults.maxMessages())
+                        .map(events -> isBatch ? Math.max(BATCH_MESSAGES, events) : events))
+                .ifPresent(worker::maxMessages);
         shared(listeners, "lease", ListenerEndpoint::lease).ifPresent(worker::lease);
         shared(listeners, "start", ListenerEndpoint::start)
                 .ifPresent(start -> worker.groupOptions(Map.of("start", start)));

@@ -65,13 +65,13 @@ record KeptlogClientProperties(
      *
      * @param autoStartup Whether listeners start with the application.
      * @param concurrency Number of threads of a listener that does not set its own.
-     * @param maxMessages Number of events that a thread claims at once. More are faster, and more come again after a crash.
+     * @param maxMessages Number of events that a thread claims at once. By default it takes one, and more while they are handled very fast.
      * @param handlerTimeout Time that a listener may take for one event or batch before it is interrupted.
      */
     record Listener(
             @DefaultValue("true") boolean autoStartup,
             @DefaultValue("1") int concurrency,
-            @DefaultValue("1") int maxMessages,
+            @Nullable Integer maxMessages,
             @DefaultValue("1h") Duration handlerTimeout) {}
 
     /** Without the secrets. */

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import io.keptlog.client.internal.Answer;
+import io.keptlog.client.internal.Request;
+import io.keptlog.client.internal.ServerRefused;
+import java.io.IOException;
+import java.net.HttpURLConnection;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Asks for the claims of one worker, and acknowledges the previous claim in the same request. A server before 0.2.0 refuses that, and a prefetch
+ * too, so it gets separate requests. Thread-safe.
+ */
+final class Claims {
+    /** A shutdown lets a waiting claim end, because cancelling it could lose a reply and delay its events by a lease. */
+    static final Duration WAIT = Duration.ofSeconds(1);
+    /** After this time an older server may have been upgraded. */
+    private static final Duration PLAIN_TIME = Duration.ofMinutes(1);
+
+    private static final String PREFETCH_MAX_BYTES = "1MiB";
+
+    private final Connection connection;
+    private final String groupPath;
+    private final String path;
+    private final Request createGroup;
+    private final WorkerListener listener;
+    private volatile boolean groupExisted;
+    private volatile long plainUntilNanos = System.nanoTime();
+
+    /** @param parameters of every claim, each behind an ampersand */
+    Claims(Connection connection, String groupPath, String parameters, Request createGroup, WorkerListener listener) {
+        this.connection = connection;
+        this.groupPath = groupPath;
+        this.path = groupPath + "/claims?payload=base64&wait=" + WAIT.toMillis() + "ms" + parameters;
+        this.createGroup = createGroup;
+        this.listener = listener;
+    }
+
+    /**
+     * Waits for events.
+     *
+     * @param done a claim whose events are all done. It is acknowledged, or the listener hears why not, also if this method fails
+     * @param prefetch how many events to take beyond the first
+     * @return null if nothing was claimed, but the caller should try again at once
+     */
+    @Nullable
+    Claim next(@Nullable Claim done, int prefetch) throws IOException, InterruptedException {
+        boolean plain = System.nanoTime() - plainUntilNanos < 0;
+        if (done != null && (plain || !done.isWhole())) {
+            done.acknowledge(done.events);
+            return null;
+        }
+        String extras = (done == null ? "" : "&ack=" + Request.encoded(done.id))
+                + (plain || prefetch == 0 ? "" : "&prefetch=" + prefetch + "&max_bytes=" + PREFETCH_MAX_BYTES);
+        Answer answer;
+        try {
+            answer = send(Request.of(
+                    "POST", path + extras, connection.requestTimeout().plus(WAIT)));
+        } catch (IOException e) {
+            Answer refusal = e instanceof ServerRefused refused ? refused.answer() : null;
+            boolean tooNew =
+                    !extras.isEmpty() && refusal != null && refusal.status() == HttpURLConnection.HTTP_BAD_REQUEST;
+            if (tooNew) {
+                plainUntilNanos = System.nanoTime() + PLAIN_TIME.toNanos();
+            }
+            // Either part may have failed. Separate requests tell which.
+            if (acknowledgeIfOpen(done, refusal) || tooNew) {
+                return null;
+            }
+            throw e;
+        }
+        boolean unused = acknowledgeIfOpen(done, answer);
+        return new Claim(connection, groupPath, answer, listener);
+    }
+
+    /** Returns whether the answer had no receipt, so that a request was needed. */
+    private static boolean acknowledgeIfOpen(@Nullable Claim done, @Nullable Answer answer)
+            throws InterruptedException {
+        if (done == null || (answer != null && !answer.header("Keptlog-Ack").isEmpty())) {
+            return false;
+        }
+        done.acknowledge(done.events);
+        return true;
+    }
+
+    private Answer send(Request request) throws IOException, InterruptedException {
+        // A group that is deleted later stays deleted: a new one would handle the whole topic again.
+        boolean mayCreate = !groupExisted;
+        Answer answer;
+        try {
+            answer = connection.send(request);
+        } catch (ServerRefused e) {
+            if (!mayCreate
+                    || !e.code().startsWith("consumer_group_")
+                    || e.status() != HttpURLConnection.HTTP_NOT_FOUND) {
+                throw e;
+            }
+            Admin.createIfAbsent(connection, createGroup);
+            answer = connection.send(request);
+        }
+        groupExisted = true;
+        return answer;
+    }
+}

@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Future;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A claim with prefetched events, on which several threads of a worker can work. The thread that has claimed it is its first member, and it has a
+ * member until it is over. If all goes well, the last member acknowledges all events with its next claim.
+ *
+ * <p>It is <em>cut short</em> when an event fails, the worker must hold still, or {@link #HOLD_MAX} has passed. Then what is done is acknowledged,
+ * what has not started is given back, and each running event is settled when it ends. Thread-safe.
+ */
+final class SharedClaim {
+    /** So long a slow job can keep others from idle workers. */
+    static final Duration HOLD_MAX = Duration.ofMillis(100);
+
+    final Claim claim;
+    final Lease lease;
+    /** How many threads it can keep busy. */
+    final int width;
+
+    private final Pace pace;
+    private final WorkerListener listener;
+    private final long startNanos = System.nanoTime();
+    /** Held during the requests, because the server takes the acknowledgements of a key only in order. */
+    private final Lock settling = new ReentrantLock();
+
+    // Guarded by this object's monitor.
+    private final Lanes lanes;
+    private final List<Event> done = new ArrayList<>();
+    private final List<Event> untouched = new ArrayList<>();
+    private State state = State.OPEN;
+    private int members = 1;
+    private @Nullable Future<?> limit;
+
+    private enum State {
+        OPEN,
+        CUT_SHORT,
+        ALL_DONE
+    }
+
+    SharedClaim(Claim claim, Lease lease, Pace pace, WorkerListener listener) {
+        this.claim = claim;
+        this.lease = lease;
+        this.pace = pace;
+        this.listener = listener;
+        lanes = new Lanes(claim.events, claim.order);
+        width = lanes.width();
+    }
+
+    /** @param timeUp calls {@link #timeUp} after {@link #HOLD_MAX} */
+    synchronized void limitBy(Future<?> timeUp) {
+        limit = timeUp;
+    }
+
+    /** Whether a further thread would find an event. Once false, it stays so: a member goes on with the lane that it has freed. */
+    synchronized boolean needsHelp() {
+        return lanes.width() > 0;
+    }
+
+    /** If it returns true, the calling thread is a member, and must {@link #work}. */
+    synchronized boolean join() {
+        boolean needed = needsHelp();
+        members += needed ? 1 : 0;
+        return needed;
+    }
+
+    /**
+     * Handles events until none is left for this member, and leaves.
+     *
+     * @param handled runs when this member calls the handler no more, before any request
+     * @return whether all events are done and this was the last member. Then it must acknowledge the claim and close the lease
+     */
+    boolean work(BatchHandler handler, Duration timeout, BooleanSupplier mayStart, Runnable handled)
+            throws InterruptedException {
+        boolean left = false;
+        try {
+            for (int index = next(Lanes.NONE, mayStart); index != Lanes.NONE; index = next(index, mayStart)) {
+                Event event = claim.events.get(index);
+                Lease.Result result = lease.call(handler, List.of(event), timeout);
+                if (!result.isDone()) {
+                    handled.run();
+                    notDone(event, result.failure());
+                    return false;
+                }
+            }
+            State ended = leaveIfOpen();
+            left = ended != State.CUT_SHORT;
+            if (!left) {
+                handled.run();
+                settle();
+            }
+            return ended == State.ALL_DONE;
+        } finally {
+            if (!left) {
+                leaveCutShort();
+            }
+        }
+    }
+
+    private synchronized int next(int finished, BooleanSupplier mayStart) {
+        if (finished != Lanes.NONE) {
+            done.add(claim.events.get(finished));
+            lanes.done(finished);
+        }
+        // The timer can be late, for example when the whole process was frozen.
+        if (done.size() < claim.events.size()
+                && (!mayStart.getAsBoolean() || System.nanoTime() - startNanos > HOLD_MAX.toNanos())) {
+            cutShort();
+        }
+        return lanes.start();
+    }
+
+    private synchronized State leaveIfOpen() {
+        if (state == State.OPEN && --members == 0) {
+            end(State.ALL_DONE);
+        }
+        return state;
+    }
+
+    private synchronized void leaveCutShort() {
+        cutShort();
+        if (--members == 0) {
+            lease.close();
+        }
+    }
+
+    private synchronized void cutShort() {
+        if (state == State.OPEN) {
+            untouched.addAll(lanes.takeRest());
+            end(State.CUT_SHORT);
+        }
+    }
+
+    private synchronized void end(State how) {
+        state = how;
+        pace.handled(done.size(), how == State.ALL_DONE, System.nanoTime() - startNanos);
+        if (limit != null) {
+            limit.cancel(false);
+        }
+    }
+
+    /** For a thread that is no member, since all members may be in slow handlers. */
+    void timeUp() throws InterruptedException {
+        synchronized (this) {
+            if (state != State.OPEN) {
+                return;
+            }
+            cutShort();
+        }
+        settle();
+    }
+
+    /** @param failure null if the event did not get its chance */
+    private void notDone(Event event, @Nullable Throwable failure) throws InterruptedException {
+        synchronized (this) {
+            cutShort();
+            if (failure == null) {
+                untouched.add(event);
+            }
+        }
+        // First, so that the server does not count dead letters as a row if there were successes between them.
+        settle();
+        if (failure != null) {
+            Throwable cause = failure instanceof BatchFailedException named ? named.reason() : failure;
+            claim.fail(List.of(event), cause);
+            if (!(cause instanceof ReturnException)) {
+                listener.onFailure(event, cause);
+            }
+        }
+    }
+
+    private void settle() throws InterruptedException {
+        // Each request has a deadline, which limits this wait.
+        settling.lockInterruptibly();
+        try {
+            claim.acknowledge(take(done));
+            claim.giveBack(take(untouched));
+        } finally {
+            settling.unlock();
+        }
+    }
+
+    private synchronized List<Event> take(List<Event> events) {
+        List<Event> taken = List.copyOf(events);
+        events.clear();
+        return taken;
+    }
+}
