@@ -28,6 +28,8 @@
     <!-- The same versions and checks as in the server's pom.xml, which compiles keptlog-client too. -->
     <jackson.version>3.1.8</jackson.version>
     <jspecify.version>1.0.1</jspecify.version>
+    <lz4.version>1.16.0</lz4.version>
+    <zstd.version>1.5.7-9</zstd.version>
     <error-prone.version>2.42.0</error-prone.version>
     <nullaway.version>0.14.4</nullaway.version>
     <keptlog.error-prone>-Xplugin:ErrorProne -Xep:NonApiType:OFF -Xep:ArrayRecordComponent:OFF -Xep:SameNameButDifferent:OFF -Xep:StringSplitter:OFF -Xep:MissingSummary:OFF -Xep:InvalidParam:OFF -XepDisableWarningsInGeneratedCode</keptlog.error-prone>

@@ -20,6 +20,19 @@
       <version>${jackson.version}</version>
     </dependency>
     <dependency>
+      <!-- With these two, the events of a compressed topic travel compressed. -->
+      <groupId>at.yawk.lz4</groupId>
+      <artifactId>lz4-java</artifactId>
+      <version>${lz4.version}</version>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>com.github.luben</groupId>
+      <artifactId>zstd-jni</artifactId>
+      <version>${zstd.version}</version>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
       <!-- Annotations for compilers; not needed at run time. -->
       <groupId>org.jspecify</groupId>
       <artifactId>jspecify</artifactId>

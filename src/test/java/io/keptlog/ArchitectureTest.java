@@ -192,6 +192,9 @@ class ArchitectureTest {
         holds(classes()
                 .that()
                 .resideInAPackage("io.keptlog.client..")
+                // It uses the compression libraries only if they are there.
+                .and()
+                .doNotHaveFullyQualifiedName("io.keptlog.client.Codecs")
                 .should()
                 .onlyDependOnClassesThat()
                 .resideInAnyPackage(

@@ -4,6 +4,7 @@ package io.keptlog.config;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.http.codec.EventCodec;
 import io.keptlog.http.codec.EventWriter;
+import io.keptlog.http.codec.RecordsWriter;
 import io.keptlog.metrics.IdempotencyMeters;
 import io.keptlog.service.FormatGate;
 import io.keptlog.service.read.EventReadService;
@@ -17,7 +18,13 @@ import org.springframework.context.annotation.Import;
 
 /** The services and codecs behind {@code …/events}. */
 @Configuration(proxyBeanMethods = false)
-@Import({FormatGate.class, EventSendService.class, EventReadService.class, EventWriter.class, InboxesConfiguration.class
+@Import({
+    FormatGate.class,
+    EventSendService.class,
+    EventReadService.class,
+    EventWriter.class,
+    RecordsWriter.class,
+    InboxesConfiguration.class
 })
 class EventsConfiguration {
     @Bean

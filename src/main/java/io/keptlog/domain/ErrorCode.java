@@ -116,6 +116,8 @@ public enum ErrorCode {
     OFFSET_MISMATCH(412),
     /** The cursor of a read of events is damaged, or belongs to another topic or partition. */
     INVALID_CURSOR(400),
+    /** A binary body, or a record in it, does not match its checksum; nothing was stored. */
+    CHECKSUM_MISMATCH(400),
     /** The idempotency key was used for another body; nothing was stored. */
     IDEMPOTENCY_KEY_REUSED(422),
     INBOX_NAME_ALREADY_EXISTS(409),

@@ -261,6 +261,10 @@ class ErrorsOverHttpTest {
             return idempotent(72, 1, 1);
         });
         way(ErrorCode.INVALID_CURSOR, "cursor", () -> root.get(topic + "/events?cursor=x"));
+        way(
+                ErrorCode.CHECKSUM_MISMATCH,
+                null,
+                () -> root.send("POST", topic + "/events?split=records", "KLS\1 and noise"));
         way(ErrorCode.IDEMPOTENCY_KEY_REUSED, "Idempotency-Key", () -> {
             root.send("POST", topic + "/events", "a", "Idempotency-Key", "k").expect(201);
             return root.send("POST", topic + "/events", "b", "Idempotency-Key", "k");

@@ -10,6 +10,7 @@ import io.keptlog.domain.message.RecordLayout;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.domain.message.Slice.RecordRun;
+import io.keptlog.domain.message.Slice.StoredBlock;
 import io.keptlog.storage.frame.BlockTable;
 import io.keptlog.storage.frame.FrameHeader;
 import io.keptlog.storage.frame.InflatedBlocks;
@@ -69,7 +70,7 @@ final class SliceBuilder {
         MemorySegment body = header.body(frame.bytes());
         if (header.compression() == StoredCompression.NONE) {
             if (reserve(frame.lengthBytes())) {
-                take(header, body, header.baseOffset());
+                take(header, body, header.baseOffset(), null);
             }
             return;
         }
@@ -78,7 +79,11 @@ final class SliceBuilder {
             for (int block = table.blockOf(nextOffset());
                     block < table.blocks() && !full() && reserve(table.originalLength(block));
                     block++) {
-                take(header, inflated.records(table, body, block), table.firstOffset(block));
+                take(
+                        header,
+                        inflated.records(table, body, block),
+                        table.firstOffset(block),
+                        table.asStored(body, block));
             }
         } catch (DataFormatException e) {
             throw new KeptlogException(
@@ -101,7 +106,7 @@ final class SliceBuilder {
     }
 
     /** @param baseOffset of the first of the records */
-    private void take(FrameHeader header, MemorySegment records, long baseOffset) {
+    private void take(FrameHeader header, MemorySegment records, long baseOffset, @Nullable StoredBlock block) {
         long at = 0;
         for (long skip = nextOffset() - baseOffset; skip > 0; skip--) {
             at += records.get(FrameHeader.U32, at + RecordLayout.LENGTH);
@@ -118,7 +123,12 @@ final class SliceBuilder {
         }
         if (taken > 0) {
             runs.add(new RecordRun(
-                    records.asSlice(from, at - from), firstOffset, taken, header.appendTimeMicros(), header.epoch()));
+                    records.asSlice(from, at - from),
+                    firstOffset,
+                    taken,
+                    header.appendTimeMicros(),
+                    header.epoch(),
+                    block));
         }
     }
 

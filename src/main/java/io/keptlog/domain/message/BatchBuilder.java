@@ -167,6 +167,27 @@ public final class BatchBuilder implements AutoCloseable {
     }
 
     /**
+     * Checks that the message which has just ended is, apart from its timestamp, the record that its sender has computed this checksum for. The stored
+     * checksum was computed before, so no change of the bytes can fall between the two.
+     *
+     * @param position of its record, counted from the first one
+     * @throws KeptlogException CHECKSUM_MISMATCH
+     */
+    public void requireAsSent(int position, int checksum) {
+        int start = HEAD_ROOM_BYTES + position;
+        int timestamp = start + RecordLayout.ORIGIN_TIMESTAMP;
+        long stamped = LittleEndian.getLong(bytes, timestamp);
+        LittleEndian.putLong(bytes, timestamp, 0);
+        crc.reset();
+        crc.update(bytes, start + RecordLayout.ID_LOW, end - start - RecordLayout.ID_LOW);
+        LittleEndian.putLong(bytes, timestamp, stamped);
+        if ((int) crc.getValue() != checksum) {
+            throw new KeptlogException(
+                    ErrorCode.CHECKSUM_MISMATCH, "A record no longer matches its checksum in the server's memory.");
+        }
+    }
+
+    /**
      * Adds a message of another batch as it is.
      *
      * @param position of its record, counted from the first one

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain.message;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.keptlog.domain.ErrorCode;
@@ -9,7 +10,11 @@ import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,16 +48,20 @@ public record EventAttributes(
             requireShort(utf8(contentType).length, "A content type", ErrorCode.INVALID_HEADER_VALUE, "content_type");
         }
         if (storedLength(key, contentType, headers) > MAX_BYTES) {
-            throw new KeptlogException(
-                    ErrorCode.TOO_BIG_USER_HEADERS,
-                    "The key, the content type and the headers of an event can have at most " + MAX_BYTES
-                            + " bytes together.",
-                    "headers");
+            throw tooLong();
         }
         this.key = key;
         this.contentType = contentType;
         this.headers = List.copyOf(headers);
         this.deliverAtMillis = deliverAtMillis;
+    }
+
+    private static KeptlogException tooLong() {
+        return new KeptlogException(
+                ErrorCode.TOO_BIG_USER_HEADERS,
+                "The key, the content type and the headers of an event can have at most " + MAX_BYTES
+                        + " bytes together.",
+                "headers");
     }
 
     public record Header(byte[] name, byte[] value) {
@@ -68,6 +77,26 @@ public record EventAttributes(
             throw new KeptlogException(
                     code, what + " can have at most " + VALUE_MAX_BYTES + " bytes, not " + length + ".", field);
         }
+    }
+
+    /**
+     * With what a request says about all its events: its key replaces this one, and its headers are added where none has their name. The same object if
+     * that changes nothing.
+     */
+    public EventAttributes with(EventAttributes shared) {
+        if (shared.key == null && shared.headers.isEmpty()) {
+            return this;
+        }
+        Set<String> own = headers.stream().map(EventAttributes::foldedName).collect(Collectors.toSet());
+        List<Header> all = new ArrayList<>(headers);
+        shared.headers.stream()
+                .filter(header -> !own.contains(foldedName(header)))
+                .forEach(all::add);
+        return new EventAttributes(shared.key == null ? key : shared.key, contentType, all, deliverAtMillis);
+    }
+
+    private static String foldedName(Header header) {
+        return new String(header.name, ISO_8859_1).toLowerCase(Locale.ROOT);
     }
 
     public EventAttributes withKey(byte @Nullable [] newKey) {
@@ -127,8 +156,35 @@ public record EventAttributes(
         return text.getBytes(UTF_8);
     }
 
+    /**
+     * Attributes that a client has encoded. They must be exactly what the server would store for them, because readers rely on their order.
+     *
+     * @throws KeptlogException INVALID_FORMAT, and what the constructor throws
+     */
+    public static EventAttributes ofSent(byte[] body, int from, int to) {
+        if (to - from > MAX_BYTES + RecordLayout.ATTRIBUTE_PREFIX_BYTES + Long.BYTES) {
+            throw tooLong();
+        }
+        byte[] sent = Arrays.copyOfRange(body, from, to);
+        EventAttributes parsed = parse(sent);
+        if (parsed == null || parsed.deliverAtMillis < 0 || !Arrays.equals(parsed.encode(), sent)) {
+            throw new KeptlogException(
+                    ErrorCode.INVALID_FORMAT,
+                    "The attributes must be, in this order and each if there is one: a key, a time of delivery after 1970, a content type in UTF-8, and the names and values of headers.");
+        }
+        return parsed;
+    }
+
     /** Returns null if the bytes are not attributes. */
     static @Nullable EventAttributes decode(byte[] stored) {
+        try {
+            return parse(stored);
+        } catch (KeptlogException impossibleLength) {
+            return null;
+        }
+    }
+
+    private static @Nullable EventAttributes parse(byte[] stored) {
         ByteBuffer in = ByteBuffer.wrap(stored).order(ByteOrder.LITTLE_ENDIAN);
         byte[] key = null;
         String contentType = null;
@@ -154,7 +210,7 @@ public record EventAttributes(
                 }
             }
             return new EventAttributes(key, contentType, headers, deliverAtMillis);
-        } catch (BufferUnderflowException | KeptlogException impossibleLength) {
+        } catch (BufferUnderflowException cutOff) {
             return null;
         }
     }

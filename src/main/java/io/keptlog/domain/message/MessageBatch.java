@@ -205,6 +205,10 @@ public record MessageBatch(
             return (int) INT.get(bytes, position);
         }
 
+        static long getLong(byte[] bytes, int position) {
+            return (long) LONG.get(bytes, position);
+        }
+
         static void putInt(byte[] bytes, int position, int value) {
             INT.set(bytes, position, value);
         }

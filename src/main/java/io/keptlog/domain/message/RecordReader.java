@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain.message;
 
+import com.google.common.primitives.Bytes;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.message.MessageBatch.LittleEndian;
 import io.keptlog.domain.message.Slice.RecordRun;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.List;
+import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -172,6 +175,27 @@ public final class RecordReader {
             throw damaged();
         }
         return attributes;
+    }
+
+    /**
+     * The whole record with these attributes.
+     *
+     * @param attributes its own, or fewer. The record is then a copy with a new checksum
+     */
+    public MemorySegment recordWith(EventAttributes attributes) {
+        if (attributes.storedLength() == attributesLength) {
+            return records.asSlice(record, next - record);
+        }
+        byte[] tail = attributes.encode();
+        int kept = (int) (next - record) - attributesLength;
+        byte[] changed = Bytes.concat(copy(record, kept), tail);
+        LittleEndian.putInt(changed, RecordLayout.LENGTH, changed.length);
+        LittleEndian.putInt(
+                changed, RecordLayout.HEADERS_FORM, headersForm | tail.length << RecordLayout.ATTRIBUTES_LENGTH_SHIFT);
+        var crc = new CRC32C();
+        crc.update(changed, RecordLayout.ID_LOW, changed.length - RecordLayout.ID_LOW);
+        LittleEndian.putInt(changed, RecordLayout.CRC, (int) crc.getValue());
+        return MemorySegment.ofArray(changed);
     }
 
     /** Iggy's user headers in the form of an event's headers, in which numbers are text. An event shows them before its own. */

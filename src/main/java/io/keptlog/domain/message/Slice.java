@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain.message;
 
+import io.keptlog.domain.StoredCompression;
 import java.lang.foreign.MemorySegment;
 import java.util.List;
 import java.util.Locale;
@@ -59,8 +60,27 @@ public record Slice(
      * @param firstOffset offset of the first record
      * @param appendTimeMicros microseconds since the epoch, the same for every message of the frame
      * @param epoch number of the server start that wrote the frame
+     * @param block what they were inflated from, if that is at hand
      */
-    public record RecordRun(MemorySegment records, long firstOffset, int count, long appendTimeMicros, long epoch) {}
+    public record RecordRun(
+            MemorySegment records,
+            long firstOffset,
+            int count,
+            long appendTimeMicros,
+            long epoch,
+            @Nullable StoredBlock block) {
+        public RecordRun(MemorySegment records, long firstOffset, int count, long appendTimeMicros, long epoch) {
+            this(records, firstOffset, count, appendTimeMicros, epoch, null);
+        }
+    }
+
+    /**
+     * A compressed block, whose checksum was verified. It may hold records before and after those of its run.
+     *
+     * @param firstOffset offset of its first record
+     */
+    public record StoredBlock(
+            StoredCompression compression, MemorySegment bytes, long firstOffset, int originalLength) {}
 
     /**
      * Messages that a reader expected but that no longer exist.

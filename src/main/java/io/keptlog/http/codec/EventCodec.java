@@ -69,6 +69,8 @@ public final class EventCodec {
             splitter.single(whole.bytes(), whole.length());
         } else if (form.split() == Split.LINES || form.split() == Split.ARRAY) {
             pieces(new ByteArrayInputStream(whole.bytes(), 0, whole.length()), form, splitter, memory);
+        } else if (form.split() == Split.RECORDS) {
+            splitter.records(whole.bytes(), whole.length());
         } else if (Utf8Text.charset(whole.bytes(), whole.length(), type).equals(UTF_8)) {
             splitter.envelope(whole.bytes(), whole.length());
         } else {

@@ -25,7 +25,9 @@ public record EventForm(
         LINES,
         ARRAY,
         /** The {@code events} of an object as a read returns it. */
-        EVENTS;
+        EVENTS,
+        /** The {@link BinaryForm}. */
+        RECORDS;
 
         /** The way that a content type asks for. */
         public static Split of(@Nullable String contentType) {
@@ -33,6 +35,7 @@ public record EventForm(
             return switch (type) {
                 case ContentTypes.CLOUDEVENTS_BATCH -> ARRAY;
                 case "application/vnd.keptlog.events+json" -> EVENTS;
+                case BinaryForm.TYPE -> RECORDS;
                 default -> ContentTypes.isNdjson(type) ? LINES : NONE;
             };
         }

@@ -136,8 +136,12 @@ final class EventJson {
     }
 
     void gap(PartitionGap gap) throws IOException {
-        out.put("{\"partition_id\":" + gap.partitionId() + ",\"from_offset\":" + gap.fromOffset() + ",\"to_offset\":"
-                + gap.toOffset() + ",\"reason\":\"" + gap.reason() + "\"}");
+        out.put(text(gap));
+    }
+
+    static String text(PartitionGap gap) {
+        return "{\"partition_id\":" + gap.partitionId() + ",\"from_offset\":" + gap.fromOffset() + ",\"to_offset\":"
+                + gap.toOffset() + ",\"reason\":\"" + gap.reason() + "\"}";
     }
 
     private String time(long micros) {

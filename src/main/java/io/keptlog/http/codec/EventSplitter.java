@@ -153,6 +153,24 @@ final class EventSplitter {
                 .parse();
     }
 
+    /** A body in the {@link BinaryForm}. */
+    void records(byte[] body, int length) {
+        new RecordsParser(body, length, id, this::addRecord).parse();
+    }
+
+    private void addRecord(EventAttributes sent, byte[] payload, int from, int length, int checksum) {
+        EventAttributes attributes;
+        try {
+            attributes = sent.with(form.shared());
+        } catch (KeptlogException e) {
+            throw at("events[" + events + "]", new KeptlogException(e.code(), e.reason()));
+        }
+        if (attributes.equals(sent) && form.keyFrom() == null && !id.isZero()) {
+            sink.nextChecked(checksum);
+        }
+        addParsed(attributes, payload, from, length);
+    }
+
     /** @param piece an element of an array, and the comma or bracket after it */
     void element(byte[] piece, int length, long positionInBody) {
         if (ofElements == null) {

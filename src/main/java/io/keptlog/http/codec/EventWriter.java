@@ -16,7 +16,9 @@ import io.keptlog.service.read.EventPage;
 import io.keptlog.service.read.EventPage.PartitionGap;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.StringJoiner;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,12 +38,7 @@ public final class EventWriter {
             var json = new EventJson(buffer, pool, exactBytes);
             buffer.put("{\"events\":[");
             events(page, json, buffer, "", "},", "}");
-            buffer.put("],\"gaps\":[");
-            for (int i = 0; i < page.gaps().size(); i++) {
-                buffer.put(i == 0 ? "" : ",");
-                json.gap(page.gaps().get(i));
-            }
-            buffer.put("],\"cursor\":\"" + page.cursor() + "\"}");
+            buffer.put("]," + pageMembers(page) + "}");
             buffer.finish();
         }
     }
@@ -51,9 +48,7 @@ public final class EventWriter {
         Grant grant = claimed.grant();
         try (var buffer = new ReplyBuffer(pool, out)) {
             var json = new EventJson(buffer, pool, exactBytes);
-            buffer.put("{\"claim_id\":\"" + claimed.claimId() + "\",\"partition_id\":" + claimed.partitionId()
-                    + ",\"lease_ms\":" + grant.leaseMillis()
-                    + (grant.pastOrNone().leaseExpired() ? ",\"lease_expired\":true" : "") + ",\"events\":[");
+            buffer.put("{" + claimMembers(claimed) + ",\"events\":[");
             boolean[] any = {false};
             List<Gap> missing = claimed.messages().forEach((index, message, attributes) -> {
                 buffer.put(any[0] ? "," : "");
@@ -63,20 +58,40 @@ public final class EventWriter {
                 buffer.number(grant.deliveries()[index]);
                 buffer.put('}');
             });
-            buffer.put("],\"gaps\":[");
-            String separator = "";
-            for (Gap gap : Iterables.concat(grant.gaps(), missing)) {
-                buffer.put(separator);
-                json.gap(new PartitionGap(
-                        claimed.partitionId(),
-                        gap.fromOffset(),
-                        gap.toOffset(),
-                        gap.reason().wireName()));
-                separator = ",";
-            }
-            buffer.put("]}");
+            buffer.put("]," + claimGaps(claimed, missing) + "}");
             buffer.finish();
         }
+    }
+
+    /** Those that follow the events. */
+    static String pageMembers(EventPage page) {
+        return gaps(page.gaps()) + ",\"cursor\":\"" + page.cursor() + "\"";
+    }
+
+    /** Those that come before the events. */
+    static String claimMembers(Claimed claimed) {
+        Grant grant = claimed.grant();
+        return "\"claim_id\":\"" + claimed.claimId() + "\",\"partition_id\":" + claimed.partitionId()
+                + ",\"lease_ms\":" + grant.leaseMillis()
+                + (grant.pastOrNone().leaseExpired() ? ",\"lease_expired\":true" : "");
+    }
+
+    static String claimGaps(Claimed claimed, List<Gap> missing) {
+        List<PartitionGap> gaps = new ArrayList<>();
+        for (Gap gap : Iterables.concat(claimed.grant().gaps(), missing)) {
+            gaps.add(new PartitionGap(
+                    claimed.partitionId(),
+                    gap.fromOffset(),
+                    gap.toOffset(),
+                    gap.reason().wireName()));
+        }
+        return gaps(gaps);
+    }
+
+    private static String gaps(List<PartitionGap> gaps) {
+        var member = new StringJoiner(",", "\"gaps\":[", "]");
+        gaps.forEach(gap -> member.add(EventJson.text(gap)));
+        return member.toString();
     }
 
     /** A page of jobs. One whose message is gone has only its position and the members of a job. */

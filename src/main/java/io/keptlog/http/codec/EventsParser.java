@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.codec;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.keptlog.domain.ErrorCode;
@@ -20,7 +19,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -225,19 +223,9 @@ final class EventsParser {
     }
 
     private EventAttributes attributes() {
-        if (!shared.headers().isEmpty()) {
-            Set<String> own = headers.stream().map(EventsParser::foldedName).collect(Collectors.toSet());
-            shared.headers().stream()
-                    .filter(header -> !own.contains(foldedName(header)))
-                    .forEach(headers::add);
-        }
         String type = contentType == null && seen.contains(Member.DATA) ? ContentTypes.JSON : contentType;
-        return here(
-                () -> new EventAttributes(shared.key() == null ? key : shared.key(), type, headers, deliverAtMillis));
-    }
-
-    private static String foldedName(Header header) {
-        return new String(header.name(), ISO_8859_1).toLowerCase(Locale.ROOT);
+        byte[] own = shared.key() == null ? key : null;
+        return here(() -> new EventAttributes(own, type, headers, deliverAtMillis).with(shared));
     }
 
     /** Names the present member in an error. */

@@ -7,6 +7,7 @@ import java.io.OutputStream;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 
 /**
@@ -47,8 +48,11 @@ final class ReplyBuffer implements AutoCloseable {
         length += text.length;
     }
 
-    /** Text of at most 32 KiB. */
     void put(String ascii) throws IOException {
+        if (ascii.length() > bytes.length) {
+            raw(MemorySegment.ofArray(ascii.getBytes(StandardCharsets.US_ASCII)), 0, ascii.length());
+            return;
+        }
         room(ascii.length());
         for (int i = 0; i < ascii.length(); i++) {
             bytes[length++] = (byte) ascii.charAt(i);
@@ -58,6 +62,20 @@ final class ReplyBuffer implements AutoCloseable {
     void put(char ascii) throws IOException {
         room(1);
         bytes[length++] = (byte) ascii;
+    }
+
+    /** Four bytes, little-endian. */
+    void u32(int value) throws IOException {
+        room(Integer.BYTES);
+        for (int shift = 0; shift < Integer.SIZE; shift += Byte.SIZE) {
+            bytes[length++] = (byte) (value >>> shift);
+        }
+    }
+
+    /** Eight bytes, little-endian. */
+    void u64(long value) throws IOException {
+        u32((int) value);
+        u32((int) (value >>> Integer.SIZE));
     }
 
     /** An unsigned decimal number. */

@@ -19,7 +19,9 @@ import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
+import io.keptlog.http.codec.BinaryForm;
 import io.keptlog.http.codec.EventWriter;
+import io.keptlog.http.codec.RecordsWriter;
 import io.keptlog.http.edge.Accept;
 import io.keptlog.http.edge.ClosedByClient;
 import io.keptlog.http.edge.RequestBudget;
@@ -58,7 +60,7 @@ class ClaimHandler {
             Set.of("max_messages", "max_bytes", "wait", "lease", "partition_id", "payload", "ack", "prefetch"),
             List.of());
     private static final List<MediaType> OFFERED =
-            List.of(MediaType.APPLICATION_JSON, MediaType.APPLICATION_OCTET_STREAM);
+            List.of(MediaType.APPLICATION_JSON, MediaType.APPLICATION_OCTET_STREAM, BinaryForm.MEDIA_TYPE);
     /** Proxies allow 4 KiB for the whole head of a reply. */
     private static final int HEADER_MAX_BYTES = 1 << 10;
     /** A header cannot carry control characters, and loses spaces at its ends. */
@@ -71,6 +73,7 @@ class ClaimHandler {
     private final ResourceAccess resources;
     private final RequestBudget budget;
     private final EventWriter writer;
+    private final RecordsWriter records;
     private final ServiceObserver observer;
 
     ClaimHandler(
@@ -79,6 +82,7 @@ class ClaimHandler {
             ResourceAccess resources,
             RequestBudget budget,
             EventWriter writer,
+            RecordsWriter records,
             ServiceObserver observer) {
         this.observer = observer;
         this.claims = claims;
@@ -86,6 +90,7 @@ class ClaimHandler {
         this.resources = resources;
         this.budget = budget;
         this.writer = writer;
+        this.records = records;
     }
 
     /** For those who put them into the body. */
@@ -107,7 +112,8 @@ class ClaimHandler {
     void serve(GroupName group, HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
         Extras.refuseAll(request, KNOWN);
-        boolean raw = Accept.of(request).choose(OFFERED).equals(MediaType.APPLICATION_OCTET_STREAM);
+        MediaType form = Accept.of(request).choose(OFFERED);
+        boolean raw = form.equals(MediaType.APPLICATION_OCTET_STREAM);
         boolean exactBytes = ReadEventsHandler.exactBytes(request.getParameter("payload"));
         ClaimRequest wanted = claimRequest(group, raw, request);
         acknowledge(wanted, request.getParameter("ack"), response);
@@ -123,6 +129,9 @@ class ClaimHandler {
         try {
             if (raw) {
                 replyRaw(claimed, response);
+            } else if (form.equals(BinaryForm.MEDIA_TYPE)) {
+                response.setContentType(BinaryForm.TYPE);
+                records.writeClaim(claimed, response.getOutputStream());
             } else {
                 response.setContentType(MediaType.APPLICATION_JSON_VALUE);
                 writer.writeClaim(claimed, exactBytes, response.getOutputStream());

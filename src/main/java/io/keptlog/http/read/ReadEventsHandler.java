@@ -1,19 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.read;
 
+import com.google.common.base.CharMatcher;
+import com.google.common.base.Splitter;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.Quantities;
+import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.Times;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
+import io.keptlog.http.codec.BinaryForm;
 import io.keptlog.http.codec.EventWriter;
+import io.keptlog.http.codec.RecordsWriter;
 import io.keptlog.http.edge.Accept;
 import io.keptlog.http.edge.CompressedReply;
 import io.keptlog.http.edge.RequestBudget;
@@ -26,6 +31,7 @@ import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -55,9 +61,11 @@ public class ReadEventsHandler {
                     "application/ndjson",
                     "application/jsonl",
                     "application/jsonlines",
-                    "text/event-stream")
+                    "text/event-stream",
+                    BinaryForm.TYPE)
             .map(MediaType::parseMediaType)
             .toList();
+    private static final Splitter CODECS = Splitter.on(CharMatcher.anyOf("+,")).omitEmptyStrings();
     private static final Extras.Known KNOWN = new Extras.Known(
             Set.of("from", "cursor", "limit", "wait", "partition_id", "visibility", "payload"), List.of());
     private static final Extras.Known KNOWN_FOR_PAYLOAD = new Extras.Known(Set.of("visibility"), List.of());
@@ -70,6 +78,7 @@ public class ReadEventsHandler {
     private final ResourceAccess resources;
     private final RequestBudget budget;
     private final EventWriter writer;
+    private final RecordsWriter records;
 
     ReadEventsHandler(
             EventReadService events,
@@ -77,20 +86,23 @@ public class ReadEventsHandler {
             AccessControl access,
             ResourceAccess resources,
             RequestBudget budget,
-            EventWriter writer) {
+            EventWriter writer,
+            RecordsWriter records) {
         this.events = events;
         this.live = live;
         this.access = access;
         this.resources = resources;
         this.budget = budget;
         this.writer = writer;
+        this.records = records;
     }
 
     /** @param at where the caller may poll; checked again after each wait, and while a live stream lasts */
     public void serve(Topic at, HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
         Extras.refuseAll(request, KNOWN);
-        MediaType form = Accept.of(request).choose(OFFERED);
+        Accept accept = Accept.of(request);
+        MediaType form = accept.choose(OFFERED);
         ReadRequest wanted = readRequest(at, request);
         boolean exactBytes = exactBytes(request.getParameter("payload"));
         Duration wait = maxWait(request.getParameter("wait"));
@@ -106,6 +118,13 @@ public class ReadEventsHandler {
             resources.again(request, at, AccessControl::pollMessages);
         };
         try (EventPage page = events.read(wanted, wait, userId, aroundWait)) {
+            if (form.equals(BinaryForm.MEDIA_TYPE)) {
+                Set<StoredCompression> codecs = codecs(accept);
+                response.setContentType(BinaryForm.TYPE);
+                response.setContentLengthLong(RecordsWriter.lengthOf(page, codecs));
+                records.writePage(page, codecs, response.getOutputStream());
+                return;
+            }
             boolean lines = !form.getSubtype().equals("json") && form.getSubtypeSuffix() == null;
             response.setContentType(form.toString());
             if (lines) {
@@ -119,6 +138,15 @@ public class ReadEventsHandler {
                 }
             });
         }
+    }
+
+    /** Ignores those that only a later release knows. */
+    private static Set<StoredCompression> codecs(Accept accept) {
+        Set<StoredCompression> codecs = EnumSet.noneOf(StoredCompression.class);
+        for (String name : CODECS.split(accept.parameter(BinaryForm.MEDIA_TYPE, "codecs"))) {
+            StoredCompression.parse(name).ifPresent(codecs::add);
+        }
+        return codecs;
     }
 
     /** One payload as a download, which no browser shows or runs. */

@@ -7,6 +7,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
+import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.EventAttributes.Header;
 import io.keptlog.domain.message.MessageBatch;
@@ -45,6 +46,7 @@ public class SendEventsHandler {
     private static final String KEY = "Keptlog-Key";
     private static final String PARTITION = "Keptlog-Partition";
     private static final String MESSAGE_ID = "Keptlog-Message-Id";
+    private static final String STORED_COMPRESSION = "Keptlog-Stored-Compression";
     private static final String IDEMPOTENCY_KEY = "Idempotency-Key";
     private static final Extras.Known KNOWN = new Extras.Known(
             Set.of(
@@ -97,8 +99,10 @@ public class SendEventsHandler {
     void serve(Topic at, Runnable check, HttpServletRequest request, HttpServletResponse response) throws IOException {
         Extras.refuseAll(request, KNOWN);
         WriteOptions options = confirmations.optionsOf(request);
+        String split = parameter(request, "split");
+        boolean records = "records".equalsIgnoreCase(split);
         EventRules rules = EventRules.parse(
-                parameter(request, "split"),
+                records ? null : split,
                 parameter(request, "key_from"),
                 parameter(request, "id_from"),
                 parameter(request, "keep_headers"));
@@ -109,7 +113,7 @@ public class SendEventsHandler {
                     "ignored",
                     "The header 'X-Idempotency-Key' has no effect, so a retry is stored again. Send Idempotency-Key, or add id_from=X-Idempotency-Key to the URL.");
         }
-        EventForm form = form(request, rules, idempotencyKey != null);
+        EventForm form = form(request, rules, records, idempotencyKey != null);
         Partitioning partitioning = partitioning(request, form.shared().key());
         WriteHeaders.requireFixed(options, partitioning, "partition_id");
         DeliveryTime time =
@@ -140,7 +144,7 @@ public class SendEventsHandler {
         headers.addAll(added);
         var form = new EventForm(
                 // An envelope would let the sender choose keys and headers.
-                split == Split.EVENTS ? Split.NONE : split,
+                split == Split.EVENTS || split == Split.RECORDS ? Split.NONE : split,
                 new EventAttributes(null, contentType, headers),
                 rules.keyFrom(),
                 rules.idPointer(),
@@ -165,6 +169,10 @@ public class SendEventsHandler {
         WriteOptions options = send.options();
         MessageBody body = MessageBody.of(request);
         try (EventBatches batches = events.begin(send, check, body::reserve)) {
+            if (form.split() == Split.RECORDS && batches.compression() != StoredCompression.NONE) {
+                // Tells the client that compressing its requests is worthwhile.
+                response.setHeader(STORED_COMPRESSION, batches.compression().wireName());
+            }
             var doubts = new Doubts(0, 0, 0, false);
             KeptlogException failure = null;
             try {
@@ -235,9 +243,10 @@ public class SendEventsHandler {
         return request.getQueryString() == null ? null : request.getParameter(name);
     }
 
-    private static EventForm form(HttpServletRequest request, EventRules rules, boolean atomic) {
+    private static EventForm form(HttpServletRequest request, EventRules rules, boolean records, boolean atomic) {
         String contentType = contentType(request);
-        Split split = Objects.requireNonNullElseGet(rules.split(), () -> Split.of(contentType));
+        Split split =
+                records ? Split.RECORDS : Objects.requireNonNullElseGet(rules.split(), () -> Split.of(contentType));
         byte[] key = key(request);
         if (key != null && rules.keyFrom() != null) {
             throw refusal("key_from", "'key_from' cannot be combined with a key for all events.");

@@ -7,6 +7,7 @@ import com.google.common.primitives.Bytes;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.catalog.IdempotencyWindow;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.claims.DeadLetterHeaders;
@@ -57,6 +58,8 @@ public final class EventBatches implements EventSink, AutoCloseable {
     private byte @Nullable [] id;
 
     private byte @Nullable [] idOfNext;
+    private boolean nextIsChecked;
+    private int checksumOfNext;
     private long added;
     /** The request's time of delivery for the batch that is being collected; null before its first event. */
     private @Nullable Long deliverAtMillis;
@@ -93,6 +96,12 @@ public final class EventBatches implements EventSink, AutoCloseable {
     @Override
     public void nextOnce(byte[] eventId) {
         idOfNext = eventId;
+    }
+
+    @Override
+    public void nextChecked(int checksum) {
+        nextIsChecked = request.deliveryTime() == null;
+        checksumOfNext = checksum;
     }
 
     /** The bytes that an inbox puts before its ids are hashed into stored keys, so they must never change. */
@@ -143,6 +152,10 @@ public final class EventBatches implements EventSink, AutoCloseable {
         builder.begin();
         builder.payload(payload, from, length);
         builder.end(idHigh, idLow, originMicros);
+        if (nextIsChecked) {
+            nextIsChecked = false;
+            builder.requireAsSent((int) places[index], checksumOfNext);
+        }
         added++;
         if (idOfNext != null) {
             identify(idOfNext, payload, from, length);
@@ -233,6 +246,11 @@ public final class EventBatches implements EventSink, AutoCloseable {
                 ofOnePartition.reset();
             }
         }
+    }
+
+    /** How the topic stores its batches. */
+    public StoredCompression compression() {
+        return topic.options().storedCompression();
     }
 
     /** Whether some of the events are dead letters from this topic. */

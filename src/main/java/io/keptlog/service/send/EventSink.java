@@ -11,5 +11,8 @@ public interface EventSink {
     /** The next event is stored only if no other was stored with this id. */
     default void nextOnce(byte[] id) {}
 
+    /** The next event was sent as a record with this checksum, and is unchanged since. */
+    default void nextChecked(int checksum) {}
+
     void add(EventAttributes attributes, byte[] payload, int from, int length, long idHigh, long idLow);
 }

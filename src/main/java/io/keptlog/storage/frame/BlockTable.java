@@ -5,6 +5,7 @@ import static io.keptlog.storage.frame.FrameHeader.U32;
 
 import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.message.RecordLayout;
+import io.keptlog.domain.message.Slice.StoredBlock;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.Arrays;
@@ -190,5 +191,10 @@ public final class BlockTable {
             at += length;
         }
         return at == end;
+    }
+
+    /** A block as it is stored, for a client that inflates it itself. */
+    public StoredBlock asStored(MemorySegment body, int block) {
+        return new StoredBlock(header.compression(), stored(body, block), firstOffset(block), originalLength(block));
     }
 }

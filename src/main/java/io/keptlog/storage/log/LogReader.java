@@ -11,6 +11,7 @@ import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.message.RecordLayout;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.domain.message.Slice.RecordRun;
+import io.keptlog.domain.message.Slice.StoredBlock;
 import io.keptlog.storage.file.FileLayer.NoDescriptorException;
 import io.keptlog.storage.frame.BlockTable;
 import io.keptlog.storage.frame.FrameHeader;
@@ -68,6 +69,8 @@ final class LogReader {
     private long inflatedBytes;
     private @Nullable Gap gap;
     private boolean full;
+    /** The block whose records are being taken. */
+    private @Nullable StoredBlock inflatedFrom;
 
     /** @param bound reads only frames before it */
     LogReader(
@@ -250,10 +253,13 @@ final class LogReader {
                 }
                 int first = (int) (table.firstOffset(block) - header.baseOffset());
                 int skip = (int) (expected - header.baseOffset());
+                inflatedFrom = table.asStored(body, block);
                 takePart(inflate(table, body, block), header, first + table.records(block), skip, first, 0);
             }
         } catch (DataFormatException e) {
             throw new DamagedException(expected, header.endOffset(), String.valueOf(e.getMessage()), e);
+        } finally {
+            inflatedFrom = null;
         }
     }
 
@@ -379,7 +385,7 @@ final class LogReader {
 
     private void add(MemorySegment records, FrameHeader header, int skip, int taken) {
         long first = header.baseOffset() + skip;
-        runs.add(new RecordRun(records, first, taken, header.appendTimeMicros(), header.epoch()));
+        runs.add(new RecordRun(records, first, taken, header.appendTimeMicros(), header.epoch(), inflatedFrom));
         expected = first + taken;
         count += taken;
         bytes += records.byteSize();

@@ -1,37 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
-import static java.nio.charset.StandardCharsets.US_ASCII;
-
 import io.keptlog.client.internal.Body;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.zip.CRC32C;
 
-/** The body of a request that sends a batch. It is written piece by piece, so no array is as large as a batch. */
+/** A batch in the binary form. It is written record by record, so no array is as large as a batch. */
 final class BatchBody implements Body {
-    static final String TYPE = "application/vnd.keptlog.events+json";
-    private static final byte[] START = "{\"events\":[".getBytes(US_ASCII);
-    private static final byte[] COMMA = {','};
-    private static final byte[] END = "]}".getBytes(US_ASCII);
+    private static final int MAGIC = 'K' | 'L' << 8 | 'S' << 16 | Records.VERSION << 24;
 
-    private final List<byte[]> pieces;
+    private final List<Pending> batch;
     private final long length;
 
+    /** @param batch each of its messages has a record */
     BatchBody(List<Pending> batch) {
-        pieces = new ArrayList<>(4 * batch.size() + 2);
-        pieces.add(START);
+        this.batch = batch;
+        long sum = 3L * Integer.BYTES;
         for (Pending one : batch) {
-            if (pieces.size() > 1) {
-                pieces.add(COMMA);
-            }
-            one.addTo(pieces);
-        }
-        pieces.add(END);
-        long sum = 0;
-        for (byte[] piece : pieces) {
-            sum += piece.length;
+            sum += one.bodyBytes();
         }
         length = sum;
     }
@@ -43,8 +31,19 @@ final class BatchBody implements Body {
 
     @Override
     public void writeTo(OutputStream out) throws IOException {
-        for (byte[] piece : pieces) {
-            out.write(piece);
+        var crc = new CRC32C();
+        byte[] head = Records.littleEndian(new byte[2 * Integer.BYTES])
+                .putInt(MAGIC)
+                .putInt(batch.size())
+                .array();
+        crc.update(head);
+        out.write(head);
+        for (Pending one : batch) {
+            crc.update(one.bytes);
+            out.write(one.bytes);
         }
+        out.write(Records.littleEndian(new byte[Integer.BYTES])
+                .putInt((int) crc.getValue())
+                .array());
     }
 }

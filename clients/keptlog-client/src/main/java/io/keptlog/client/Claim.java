@@ -42,7 +42,8 @@ final class Claim {
     private final WorkerListener listener;
 
     Claim(Connection connection, String groupPath, Answer answer, WorkerListener listener) throws IOException {
-        JsonNode reply = answer.json();
+        Reply whole = Reply.of(answer);
+        JsonNode reply = whole.json();
         this.connection = connection;
         this.listener = listener;
         id = reply.path("claim_id").asString("");
@@ -50,7 +51,7 @@ final class Claim {
         order = String.join(",", answer.header("Keptlog-Order"));
         leaseMillis = reply.path("lease_ms").asLong(0);
         followsExpiredLease = reply.path("lease_expired").asBoolean(false);
-        events = Event.allOf(reply);
+        events = whole.events();
         gaps = Gap.allOf(reply);
     }
 

@@ -2,6 +2,7 @@
 package io.keptlog.client;
 
 import io.keptlog.client.internal.Answer;
+import io.keptlog.client.internal.Body;
 import io.keptlog.client.internal.Request;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
@@ -56,8 +57,12 @@ final class Claims {
                 + (plain || prefetch == 0 ? "" : "&prefetch=" + prefetch + "&max_bytes=" + PREFETCH_MAX_BYTES);
         Answer answer;
         try {
-            answer = send(Request.of(
-                    "POST", path + extras, connection.requestTimeout().plus(WAIT)));
+            answer = send(new Request(
+                    "POST",
+                    path + extras,
+                    Reply.headers(),
+                    Body.NONE,
+                    connection.requestTimeout().plus(WAIT)));
         } catch (IOException e) {
             Answer refusal = e instanceof ServerRefused refused ? refused.answer() : null;
             boolean tooNew =

@@ -14,7 +14,13 @@ import java.net.URI;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
@@ -30,6 +36,7 @@ final class Connection {
     private final Duration retryTimeout;
     private final Set<String> warnings = ConcurrentHashMap.newKeySet();
     private final Set<Part> parts = ConcurrentHashMap.newKeySet();
+    private final ExecutorService background = Executors.newCachedThreadPool(new NamedThreads("keptlog-reader", true));
     private volatile boolean closed;
 
     /** Something with threads of its own. Workers close first, because their handlers may send. */
@@ -119,7 +126,16 @@ final class Connection {
         parts.remove(part);
     }
 
-    private void requireOpen() {
+    /** For a request that nobody may ever wait for. Its thread does not keep the JVM alive, and ends with the client. */
+    <T> Future<T> inBackground(Callable<T> task) {
+        try {
+            return background.submit(task);
+        } catch (RejectedExecutionException closing) {
+            return CompletableFuture.failedFuture(closing);
+        }
+    }
+
+    void requireOpen() {
         if (closed) {
             throw new IllegalStateException("The client is closed.");
         }
@@ -132,6 +148,7 @@ final class Connection {
         parts.stream().filter(part -> !part.isWorker()).toList().forEach(part -> part.close()
                 .run());
         closed = true;
+        background.shutdownNow();
         transport.close();
     }
 }

@@ -3,6 +3,8 @@ package io.keptlog.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.math.BigInteger;
+import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -12,33 +14,47 @@ import tools.jackson.databind.JsonNode;
 
 /** A stored message, as a reader or a worker gets it. Arrays are not copied. */
 public final class Event {
-    private final int partition;
+    private final RecordDecoder.Run run;
     private final long offset;
-    private final String id;
-    private final Instant time;
-    private final @Nullable Instant deliverAt;
-    private final int deliveryCount;
-    private final Message message;
+    private final long idHigh;
+    private final long idLow;
+    private final byte[] payload;
+    private final Attributes attributes;
+
+    record Attributes(
+            byte @Nullable [] key, @Nullable String contentType, List<Header> headers, @Nullable Instant deliverAt) {
+        static final Attributes NONE = new Attributes(null, null, List.of(), null);
+    }
+
+    Event(RecordDecoder.Run run, long offset, long idHigh, long idLow, byte[] payload, Attributes attributes) {
+        this.run = run;
+        this.offset = offset;
+        this.idHigh = idHigh;
+        this.idLow = idLow;
+        this.payload = payload;
+        this.attributes = attributes;
+    }
 
     Event(JsonNode json) {
-        partition = json.path("partition_id").asInt();
+        run = new RecordDecoder.Run(
+                json.path("partition_id").asInt(),
+                Instant.parse(json.path("time").asString()),
+                json.path("delivery_count").asInt(0));
         offset = json.path("offset").asLong();
-        id = json.path("id").asString();
-        time = Instant.parse(json.path("time").asString());
-        deliverAt = time(json, "deliver_at");
-        deliveryCount = json.path("delivery_count").asInt(0);
+        var id = new BigInteger(json.path("id").asString());
+        idHigh = id.shiftRight(Long.SIZE).longValue();
+        idLow = id.longValue();
+        payload = bytes(json);
         List<Header> headers = new ArrayList<>();
         json.path("headers").forEachEntry((name, value) -> headers.add(new Header(name, bytes(value))));
         for (JsonNode other : json.path("other_headers")) {
             headers.add(new Header(new String(bytes(other.path("name")), UTF_8), bytes(other.path("value"))));
         }
-        message = new Message(
-                bytes(json),
+        attributes = new Attributes(
                 json.hasNonNull("key") ? bytes(json.path("key")) : null,
                 json.path("content_type").stringValue(null),
                 List.copyOf(headers),
-                id,
-                Message.Sending.PLAIN);
+                time(json, "deliver_at"));
     }
 
     static @Nullable Instant time(JsonNode json, String member) {
@@ -57,7 +73,7 @@ public final class Event {
     }
 
     public int partition() {
-        return partition;
+        return run.partition();
     }
 
     public long offset() {
@@ -66,27 +82,31 @@ public final class Event {
 
     /** The 128-bit id as a decimal number. */
     public String id() {
-        return id;
+        byte[] bigEndian = ByteBuffer.allocate(2 * Long.BYTES)
+                .putLong(idHigh)
+                .putLong(idLow)
+                .array();
+        return new BigInteger(1, bigEndian).toString();
     }
 
     /** When the server appended the message, to the millisecond. */
     public Instant time() {
-        return time;
+        return run.time();
     }
 
     /** The time before which no group hands it out, if its sender has set one. */
     public @Nullable Instant deliverAt() {
-        return deliverAt;
+        return attributes.deliverAt();
     }
 
     /** 1 when a worker of the group gets the event for the first time; 0 for a reader. */
     public int deliveryCount() {
-        return deliveryCount;
+        return run.deliveryCount();
     }
 
     /** Exactly the bytes that were sent. */
     public byte[] payload() {
-        return message.payload();
+        return payload;
     }
 
     /** The payload as UTF-8. */
@@ -96,34 +116,35 @@ public final class Event {
 
     /** The key as UTF-8. */
     public @Nullable String key() {
-        return message.key();
+        byte[] key = attributes.key();
+        return key == null ? null : new String(key, UTF_8);
     }
 
     public byte @Nullable [] keyBytes() {
-        return message.keyBytes();
+        return attributes.key();
     }
 
     public @Nullable String contentType() {
-        return message.contentType();
+        return attributes.contentType();
     }
 
     /** All headers. Those that repeat a name come last, in their order. */
     public List<Header> headers() {
-        return message.headers();
+        return attributes.headers();
     }
 
     /** The last header with exactly this name, as UTF-8. */
     public @Nullable String header(String name) {
-        return message.header(name);
+        return Header.last(attributes.headers(), name);
     }
 
     /** A message with the same payload, id, key, content type and headers, to send it on. */
     public Message toMessage() {
-        return message;
+        return new Message(payload, keyBytes(), contentType(), headers(), id(), Message.Sending.PLAIN);
     }
 
     @Override
     public String toString() {
-        return "Event[partition=" + partition + " offset=" + offset + "]";
+        return "Event[partition=" + partition() + " offset=" + offset + "]";
     }
 }

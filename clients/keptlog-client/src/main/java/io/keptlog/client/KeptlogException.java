@@ -28,7 +28,8 @@ public class KeptlogException extends RuntimeException {
                     refused.getMessage(),
                     null);
         }
-        return new KeptlogException("no_reply", 0, failure.getMessage(), failure);
+        return new KeptlogException(
+                failure instanceof DamagedReply ? "checksum_mismatch" : "no_reply", 0, failure.getMessage(), failure);
     }
 
     /** Also interrupts this thread again. */
@@ -39,7 +40,7 @@ public class KeptlogException extends RuntimeException {
 
     /**
      * The server's error code, such as {@code topic_id_not_found}, or one of the client's own: {@code no_reply}, {@code http_error} (from a
-     * proxy), {@code timeout}, {@code buffer_full}, {@code closed}, {@code interrupted} and {@code client_error}.
+     * proxy), {@code checksum_mismatch}, {@code timeout}, {@code buffer_full}, {@code closed}, {@code interrupted} and {@code client_error}.
      */
     public String code() {
         return code;

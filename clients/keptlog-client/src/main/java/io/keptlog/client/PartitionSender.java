@@ -32,6 +32,7 @@ final class PartitionSender implements Runnable {
     private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
     private final Shared shared;
+    private final SendForm form;
     private final String eventsPath;
     private final String path;
     private final int partition;
@@ -61,8 +62,9 @@ final class PartitionSender implements Runnable {
             int batchBytes) {}
 
     /** @param answers sees every response, with the System.nanoTime at which its request began */
-    PartitionSender(Shared shared, String topicPath, int partition, ObjLongConsumer<Answer> answers) {
+    PartitionSender(Shared shared, SendForm form, String topicPath, int partition, ObjLongConsumer<Answer> answers) {
         this.shared = shared;
+        this.form = form;
         this.eventsPath = topicPath + "/events";
         this.path = eventsPath + "?partition_id=" + partition;
         this.partition = partition;
@@ -119,7 +121,7 @@ final class PartitionSender implements Runnable {
         }
         long askedNanos = System.nanoTime();
         try {
-            Answer answer = send(request(batch), askedNanos);
+            Answer answer = send(batch, askedNanos);
             answers.accept(answer, askedNanos);
             confirm(batch, answer.json().path("confirmations").path(0));
         } catch (IOException e) {
@@ -151,7 +153,7 @@ final class PartitionSender implements Runnable {
         }
     }
 
-    private Request request(List<Pending> batch) {
+    private Answer send(List<Pending> batch, long nowNanos) throws IOException, InterruptedException {
         Map<String, String> headers = new HashMap<>(shared.headers());
         Pending first = batch.get(0);
         if (first.idempotencyKey == null) {
@@ -164,7 +166,7 @@ final class PartitionSender implements Runnable {
         String target = first.idempotencyKey == null || first.namesPartition ? path : eventsPath;
         long leftNanos = batch.get(batch.size() - 1).deadlineNanos - System.nanoTime();
         long timeoutNanos = Math.min(shared.connection().requestTimeout().toNanos(), Math.max(leftNanos, LOOK_NANOS));
-        return new Request("POST", target, headers, new BatchBody(batch), Duration.ofNanos(timeoutNanos));
+        return form.send(request -> send(request, nowNanos), target, headers, batch, Duration.ofNanos(timeoutNanos));
     }
 
     private void confirm(List<Pending> batch, JsonNode confirmation) throws IOException {

@@ -36,7 +36,7 @@ public final class Producer implements AutoCloseable {
         maxBlock = settings.maxBlock;
         deliveryTimeout = settings.deliveryTimeout;
         var pool = new SenderThreads(threads, this::abort);
-        Map<String, String> headers = new HashMap<>(Map.of("Content-Type", BatchBody.TYPE));
+        Map<String, String> headers = new HashMap<>();
         if (settings.durability != Durability.REPLICATED) {
             headers.put("Keptlog-Durability", settings.durability.wireName());
         }
@@ -187,7 +187,7 @@ public final class Producer implements AutoCloseable {
             this.connection = connection;
         }
 
-        /** The memory for messages without a receipt. A payload takes a third more than its length, and one partition gets seven eighths. The default is 32 MiB. */
+        /** The memory for messages without a receipt. A message takes about 200 bytes more than its payload, and one partition gets seven eighths. The default is 32 MiB. */
         public Builder bufferBytes(int bytes) {
             bufferBytes = Require.between(bytes, 1, Integer.MAX_VALUE, "bufferBytes");
             return this;

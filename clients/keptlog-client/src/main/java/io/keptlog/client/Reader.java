@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import io.keptlog.client.internal.Body;
 import io.keptlog.client.internal.Request;
 import java.io.IOException;
 import java.lang.System.Logger.Level;
@@ -20,18 +21,28 @@ public final class Reader {
     private static final long WAIT_MAX_MILLIS = 20_000;
 
     private static final long EMPTY_PAUSE_MILLIS = 100;
+    /** The server may have ended such a page because of its size. */
+    private static final int FULL_PAGE_BYTES = 1 << 20;
 
     private final Connection connection;
     private final String topicPath;
     private final String query;
+    private final int limit;
+    private final boolean prefetches;
     private String position;
     private boolean hasCursor;
+    private long readNanos;
+    /** The page at {@link #position}. */
+    private @Nullable Prefetch next;
+
     private @Nullable Page first;
 
     private Reader(Builder settings) {
         connection = settings.connection;
         topicPath = settings.topicPath;
         position = settings.position;
+        limit = settings.limit;
+        prefetches = settings.prefetches;
         query = "/events?payload=base64&limit=" + settings.limit + settings.partition
                 + (settings.persistedOnly ? "&visibility=persisted" : "");
     }
@@ -69,24 +80,57 @@ public final class Reader {
     }
 
     private Page read(long endNanos) {
+        // An application that reads one page, or takes its time, would not use the next one.
+        boolean inFlow = prefetches && hasCursor && System.nanoTime() - readNanos < Prefetch.FRESH_NANOS;
         Page page = connection.call(isRetry -> {
-            // Without a cursor, a lost reply would move the meaning of "now".
-            long leftMillis = hasCursor ? TimeUnit.NANOSECONDS.toMillis(endNanos - System.nanoTime()) : 0;
-            long waitMillis = Math.max(0, Math.min(WAIT_MAX_MILLIS, leftMillis));
-            String path = topicPath + query + "&" + position + "&wait=" + waitMillis + "ms";
-            JsonNode reply = connection
-                    .send(Request.of("GET", path, connection.requestTimeout().plusMillis(waitMillis)))
-                    .json();
-            if (!reply.path("cursor").isString()) {
-                throw new IOException("The reply has no cursor. Is this the address of a Keptlog server?");
+            Reply reply = prefetched();
+            if (reply == null) {
+                // Without a cursor, a lost reply would move the meaning of "now".
+                long leftMillis = hasCursor ? TimeUnit.NANOSECONDS.toMillis(endNanos - System.nanoTime()) : 0;
+                reply = Reply.of(
+                        connection.send(request(position, Math.max(0, Math.min(WAIT_MAX_MILLIS, leftMillis)))));
             }
-            return new Page(reply);
+            return accept(reply, inFlow);
         });
-        position = "cursor=" + Request.encoded(page.cursor());
+        readNanos = System.nanoTime();
+        position = behind(page.cursor());
         hasCursor = true;
         page.gaps()
                 .forEach(gap -> Connection.LOG.log(Level.WARNING, "Events are missing: " + gap + " path=" + topicPath));
         return page;
+    }
+
+    private @Nullable Reply prefetched() throws IOException, InterruptedException {
+        Prefetch begun = next;
+        next = null;
+        connection.requireOpen();
+        return begun == null ? null : begun.await();
+    }
+
+    /** If more events seem to be there, their page travels while this one is decoded and handled. */
+    private Page accept(Reply reply, boolean inFlow) throws IOException {
+        JsonNode cursor = reply.json().path("cursor");
+        if (!cursor.isString()) {
+            throw new IOException("The reply has no cursor. Is this the address of a Keptlog server?");
+        }
+        boolean full = reply.eventCount() >= limit || reply.lengthBytes() >= FULL_PAGE_BYTES;
+        Prefetch begun = inFlow && full ? new Prefetch(connection, request(behind(cursor.asString()), 0)) : null;
+        var page = new Page(reply.events(), Gap.allOf(reply.json()), cursor.asString());
+        next = begun;
+        return page;
+    }
+
+    private Request request(String from, long waitMillis) {
+        return new Request(
+                "GET",
+                topicPath + query + "&" + from + "&wait=" + waitMillis + "ms",
+                Reply.headers(),
+                Body.NONE,
+                connection.requestTimeout().plusMillis(waitMillis));
+    }
+
+    private static String behind(String cursor) {
+        return "cursor=" + Request.encoded(cursor);
     }
 
     /** The result of one poll. */
@@ -95,10 +139,10 @@ public final class Reader {
         private final List<Gap> gaps;
         private final String cursor;
 
-        private Page(JsonNode reply) {
-            events = Event.allOf(reply);
-            gaps = Gap.allOf(reply);
-            cursor = reply.path("cursor").asString();
+        private Page(List<Event> events, List<Gap> gaps, String cursor) {
+            this.events = events;
+            this.gaps = gaps;
+            this.cursor = cursor;
         }
 
         private boolean isEmpty() {
@@ -130,6 +174,7 @@ public final class Reader {
         private String partition = "";
         private int limit = 500;
         private boolean persistedOnly;
+        private boolean prefetches = true;
 
         Builder(Connection connection, String topicPath) {
             this.connection = connection;
@@ -151,7 +196,7 @@ public final class Reader {
         /** Continues behind the page that had this cursor. */
         public Builder after(String cursor) {
             Require.that(!cursor.isBlank(), "A cursor must not be empty.");
-            position = "cursor=" + Request.encoded(cursor.strip());
+            position = behind(cursor.strip());
             return this;
         }
 
@@ -170,6 +215,15 @@ public final class Reader {
         /** Whether to read only events that a power failure can no longer take. The default is false. */
         public Builder persistedOnly(boolean only) {
             persistedOnly = only;
+            return this;
+        }
+
+        /**
+         * Whether a reader that is behind fetches its next page while the application works on this one. Such a page is at most a second old when a
+         * poll returns it. The default is true.
+         */
+        public Builder prefetch(boolean enabled) {
+            prefetches = enabled;
             return this;
         }
 

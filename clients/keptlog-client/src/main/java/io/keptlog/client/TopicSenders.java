@@ -4,7 +4,6 @@ package io.keptlog.client;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.keptlog.client.internal.Answer;
-import io.keptlog.client.internal.Request;
 import io.keptlog.client.internal.Retry;
 import java.net.HttpURLConnection;
 import java.time.Duration;
@@ -20,6 +19,7 @@ import java.util.stream.Stream;
 final class TopicSenders {
     private final PartitionSender.Shared shared;
     private final String path;
+    private final SendForm form = new SendForm();
     private final Map<Integer, PartitionSender> senders = new ConcurrentHashMap<>();
     /** Messages without a key stay with one partition until a request is answered, so that they form batches. */
     private final AtomicInteger turn =
@@ -40,8 +40,7 @@ final class TopicSenders {
             long leftNanos = Math.max(deadlineNanos - System.nanoTime(), TimeUnit.SECONDS.toNanos(2));
             Duration timeout = Duration.ofNanos(
                     Math.min(leftNanos, shared.connection().requestTimeout().toNanos()));
-            return shared.connection()
-                    .send(new Request("POST", path + "/events", shared.headers(), new BatchBody(List.of()), timeout));
+            return form.send(shared.connection()::send, path + "/events", shared.headers(), List.of(), timeout);
         });
         if (!learn(answer, askedNanos)) {
             throw new KeptlogException(
@@ -90,7 +89,7 @@ final class TopicSenders {
     }
 
     private PartitionSender newSender(int partition) {
-        return new PartitionSender(shared, path, partition, (answer, askedNanos) -> {
+        return new PartitionSender(shared, form, path, partition, (answer, askedNanos) -> {
             var unused = learn(answer, askedNanos);
             turn.updateAndGet(
                     now -> Integer.remainderUnsigned(now, Math.max(1, partitions)) == partition ? now + 1 : now);

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.codec;
+
+import static io.keptlog.domain.message.RecordLayout.HEADER_BYTES;
+
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.domain.message.RecordLayout;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.Arrays;
+import java.util.zip.CRC32C;
+
+/**
+ * Parses a send in the {@link BinaryForm}. It trusts no length and no count, and a record can say only what an event in JSON can. For one body; not
+ * thread-safe.
+ */
+final class RecordsParser {
+    private static final int HEAD_BYTES = 8;
+
+    private final byte[] body;
+    private final ByteBuffer numbers;
+    /** Where the body's checksum begins. */
+    private final int end;
+
+    private final MessageIds id;
+    private final Receiver receiver;
+    private final Place place = new Place();
+    private final CRC32C crc = new CRC32C();
+    /** Neighbours often have the same attributes, which are then parsed once. */
+    private EventAttributes attributes = EventAttributes.NONE;
+
+    private int attributesFrom;
+    private int attributesTo;
+
+    interface Receiver {
+        /** @param checksum of the record as it was sent */
+        void record(EventAttributes attributes, byte[] payload, int from, int length, int checksum);
+    }
+
+    /** @param id is set to each event's id before the receiver gets the event */
+    RecordsParser(byte[] body, int length, MessageIds id, Receiver receiver) {
+        this.body = body;
+        this.numbers = ByteBuffer.wrap(body, 0, length).order(ByteOrder.LITTLE_ENDIAN);
+        this.end = length - Integer.BYTES;
+        this.id = id;
+        this.receiver = receiver;
+    }
+
+    void parse() {
+        requireIntact();
+        long count = u32(Integer.BYTES);
+        int index = 0;
+        for (int at = HEAD_BYTES; at < end; index++) {
+            place.message("events", index);
+            at = record(at);
+        }
+        if (index != count) {
+            throw new KeptlogException(
+                    ErrorCode.INVALID_FORMAT,
+                    "The body says that it has " + count + " records, but has " + index + ".");
+        }
+    }
+
+    private void requireIntact() {
+        if (end < HEAD_BYTES || numbers.getInt(0) << Byte.SIZE >>> Byte.SIZE != BinaryForm.SEND_MAGIC) {
+            throw new KeptlogException(
+                    ErrorCode.INVALID_FORMAT,
+                    "A body of the type " + BinaryForm.TYPE
+                            + " must begin with KLS, a version and a count. To store it as one event, send split=none.");
+        }
+        int version = numbers.getInt(0) >>> BinaryForm.VERSION_SHIFT;
+        if (version != BinaryForm.VERSION) {
+            throw new KeptlogException(
+                    ErrorCode.UNSUPPORTED_MEDIA_TYPE,
+                    "The body has version " + version + " of " + BinaryForm.TYPE + ", and this server knows version "
+                            + BinaryForm.VERSION + ".");
+        }
+        if (checksum(0, end) != numbers.getInt(end)) {
+            throw new KeptlogException(
+                    ErrorCode.CHECKSUM_MISMATCH,
+                    "The body does not match its checksum, so it was changed or cut off on its way. Nothing was stored.");
+        }
+    }
+
+    /** Returns where the next one begins. */
+    private int record(int at) {
+        if (end - at < HEADER_BYTES) {
+            throw place.refuse(ErrorCode.INVALID_FORMAT, "The body ends within the header of this record.");
+        }
+        long length = u32(at + RecordLayout.LENGTH);
+        if (length < HEADER_BYTES || length > end - at) {
+            throw place.refuse(ErrorCode.INVALID_FORMAT, "A record of " + length + " bytes does not fit the body.");
+        }
+        int next = at + (int) length;
+        int checksum = numbers.getInt(at + RecordLayout.CRC);
+        if (checksum(at + RecordLayout.ID_LOW, next) != checksum) {
+            throw place.refuse(ErrorCode.CHECKSUM_MISMATCH, "The record does not match its checksum.");
+        }
+        if (numbers.getLong(at + RecordLayout.ORIGIN_TIMESTAMP) != 0
+                || numbers.getInt(at + RecordLayout.HEADERS_LENGTH) != 0
+                || body[at + RecordLayout.HEADERS_FORM] != RecordLayout.FORM_NONE) {
+            throw place.refuse(
+                    ErrorCode.INVALID_FORMAT,
+                    "The timestamp, and the length and form of the user headers, must be 0 in a record that is sent.");
+        }
+        long payloadLength = u32(at + RecordLayout.PAYLOAD_LENGTH);
+        long attributesLength = u32(at + RecordLayout.HEADERS_FORM) >>> Byte.SIZE;
+        if (HEADER_BYTES + payloadLength + attributesLength != length) {
+            throw place.refuse(
+                    ErrorCode.INVALID_FORMAT, "The lengths of the payload and the attributes do not fill the record.");
+        }
+        id.set(numbers.getLong(at + RecordLayout.ID_HIGH), numbers.getLong(at + RecordLayout.ID_LOW));
+        readAttributes(next - (int) attributesLength, next);
+        receiver.record(attributes, body, at + HEADER_BYTES, (int) payloadLength, checksum);
+        return next;
+    }
+
+    private void readAttributes(int from, int to) {
+        if (Arrays.equals(body, from, to, body, attributesFrom, attributesTo)) {
+            return;
+        }
+        try {
+            attributes = EventAttributes.ofSent(body, from, to);
+        } catch (KeptlogException e) {
+            throw place.refuse(e.code(), e.reason());
+        }
+        attributesFrom = from;
+        attributesTo = to;
+    }
+
+    private long u32(int at) {
+        return Integer.toUnsignedLong(numbers.getInt(at));
+    }
+
+    private int checksum(int from, int to) {
+        crc.reset();
+        crc.update(body, from, to - from);
+        return (int) crc.getValue();
+    }
+}

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.codec;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import io.keptlog.domain.StoredCompression;
+import io.keptlog.domain.claims.Grant;
+import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.domain.message.Slice.RecordRun;
+import io.keptlog.domain.message.Slice.StoredBlock;
+import io.keptlog.service.groups.ClaimService.Claimed;
+import io.keptlog.service.read.EventPage;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.lang.foreign.MemorySegment;
+import java.util.List;
+import java.util.Set;
+import java.util.zip.CRC32C;
+import java.util.zip.CheckedOutputStream;
+import org.jspecify.annotations.Nullable;
+
+/** Writes replies in the {@link BinaryForm}, by copying stored bytes. Thread-safe. All methods leave the page and the stream open. */
+public final class RecordsWriter {
+    private final BufferPool pool;
+
+    public RecordsWriter(BufferPool pool) {
+        this.pool = pool;
+    }
+
+    /** The bytes that {@link #writePage} writes. */
+    public static long lengthOf(EventPage page, Set<StoredCompression> codecs) {
+        long length = 2L * Integer.BYTES
+                + BinaryForm.SECTION_HEAD_BYTES
+                + summary(page).length();
+        for (EventPage.Part part : page.parts()) {
+            for (RecordRun run : part.slice().runs()) {
+                length += BinaryForm.SECTION_HEAD_BYTES + sectionLength(run, blockFor(run, codecs));
+            }
+        }
+        return length;
+    }
+
+    /** @param codecs those that the client can inflate */
+    public void writePage(EventPage page, Set<StoredCompression> codecs, OutputStream out) throws IOException {
+        try (var reply = new Reply(out)) {
+            reply.begin();
+            for (EventPage.Part part : page.parts()) {
+                for (RecordRun run : part.slice().runs()) {
+                    reply.run(part.partitionId(), run, blockFor(run, codecs));
+                }
+            }
+            reply.finish(summary(page));
+        }
+    }
+
+    public void writeClaim(Claimed claimed, OutputStream out) throws IOException {
+        Grant grant = claimed.grant();
+        try (var reply = new Reply(out)) {
+            reply.begin();
+            List<Gap> missing = claimed.messages().forEach((index, message, attributes) -> {
+                MemorySegment record = message.recordWith(attributes);
+                reply.section(BinaryForm.RUN, BinaryForm.RUN_HEAD_BYTES + record.byteSize());
+                reply.position(
+                        claimed.partitionId(),
+                        1,
+                        grant.offsets()[index],
+                        message.timestampMicros(),
+                        grant.deliveries()[index]);
+                reply.bytes(record);
+            });
+            reply.finish("{" + EventWriter.claimMembers(claimed) + "," + EventWriter.claimGaps(claimed, missing) + "}");
+        }
+    }
+
+    private static String summary(EventPage page) {
+        return "{" + EventWriter.pageMembers(page) + "}";
+    }
+
+    /** Null if the records themselves are to be sent. A few records of a block are shorter than the block. */
+    private static @Nullable StoredBlock blockFor(RecordRun run, Set<StoredCompression> codecs) {
+        StoredBlock block = run.block();
+        return block != null
+                        && codecs.contains(block.compression())
+                        && sectionLength(run, block) < sectionLength(run, null)
+                ? block
+                : null;
+    }
+
+    private static long sectionLength(RecordRun run, @Nullable StoredBlock block) {
+        return block == null
+                ? BinaryForm.RUN_HEAD_BYTES + run.records().byteSize()
+                : BinaryForm.BLOCK_HEAD_BYTES + block.bytes().byteSize();
+    }
+
+    /** Only {@link #finish} writes the checksum, so no client takes a failed reply for complete. */
+    private final class Reply implements AutoCloseable {
+        private final CRC32C crc = new CRC32C();
+        private final ReplyBuffer buffer;
+
+        Reply(OutputStream out) {
+            buffer = new ReplyBuffer(pool, new CheckedOutputStream(out, crc));
+        }
+
+        void begin() throws IOException {
+            buffer.u32(BinaryForm.REPLY_MAGIC | BinaryForm.VERSION << BinaryForm.VERSION_SHIFT);
+        }
+
+        void run(int partitionId, RecordRun run, @Nullable StoredBlock block) throws IOException {
+            section(block == null ? BinaryForm.RUN : BinaryForm.BLOCK, sectionLength(run, block));
+            position(partitionId, run.count(), run.firstOffset(), run.appendTimeMicros(), 0);
+            if (block == null) {
+                bytes(run.records());
+                return;
+            }
+            buffer.u32(block.compression() == StoredCompression.LZ4 ? BinaryForm.LZ4 : BinaryForm.ZSTD);
+            buffer.u32((int) (run.firstOffset() - block.firstOffset()));
+            buffer.u32(block.originalLength());
+            bytes(block.bytes());
+        }
+
+        void section(int type, long length) throws IOException {
+            buffer.u32(type);
+            buffer.u32(Math.toIntExact(length));
+        }
+
+        void position(int partitionId, int count, long firstOffset, long timeMicros, int deliveries)
+                throws IOException {
+            buffer.u32(partitionId);
+            buffer.u32(count);
+            buffer.u64(firstOffset);
+            buffer.u64(timeMicros);
+            buffer.u32(deliveries);
+        }
+
+        void bytes(MemorySegment bytes) throws IOException {
+            buffer.raw(bytes, 0, (int) bytes.byteSize());
+        }
+
+        void finish(String summary) throws IOException {
+            section(BinaryForm.SUMMARY, summary.length());
+            bytes(MemorySegment.ofArray(summary.getBytes(US_ASCII)));
+            buffer.finish();
+            buffer.u32((int) crc.getValue());
+            buffer.finish();
+        }
+
+        @Override
+        public void close() {
+            buffer.close();
+        }
+    }
+}
