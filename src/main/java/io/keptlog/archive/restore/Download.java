@@ -3,10 +3,11 @@ package io.keptlog.archive.restore;
 
 import io.keptlog.archive.format.ArchivedLog;
 import io.keptlog.archive.format.Commit;
-import io.keptlog.archive.format.DamagedArchiveException;
+import io.keptlog.archive.format.Commits;
 import io.keptlog.archive.format.DataObject;
 import io.keptlog.archive.format.Manifest;
 import io.keptlog.archive.format.Parallel;
+import io.keptlog.archive.format.Piece;
 import io.keptlog.archive.store.ObjectStore;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.storage.file.DurableFiles;
@@ -15,51 +16,38 @@ import io.keptlog.storage.log.format.PartitionPaths;
 import io.keptlog.storage.tools.Verifier.ProgressListener;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 
-/**
- * Brings the partitions in a directory to a commit, and then to later ones. Fetches the objects that have what they lack, each once and several at a
- * time. For one thread. After an exception, close it; the next aim reads the directory again.
- */
-final class Download implements AutoCloseable {
+/** Brings the partitions in a directory to a commit. It puts each piece in its place when it arrives. */
+final class Download implements Transfer, ObjectSearch.Receiver {
     /** Of the heap, for an object and its blocks, and the same again as garbage. */
     private static final long THREAD_BYTES = 48 << 20;
-
-    private static final int NAMED_MAX = 5;
 
     /** Saving a place takes several syncs, so it must not happen after every few frames. */
     private static final int SHARES_MAX = 32;
 
-    private final ObjectStore store;
+    private final ObjectSearch search;
     private final FileLayer files;
     private final Path root;
     private final ProgressListener progress;
     private final int threads;
     private final Map<Long, LogAssembly> byCopy = new ConcurrentHashMap<>();
 
-    /** Keys of the mixed objects that have nothing more to give. */
-    private final Set<String> used = ConcurrentHashMap.newKeySet();
-
-    /** Why objects could not be used, by key. */
-    private final Map<String, String> failed = new ConcurrentHashMap<>();
-
     private String lineage = "";
 
     /** @param root has the partitions as a data directory does */
     Download(ObjectStore store, FileLayer files, Path root, ProgressListener progress) {
-        this.store = store;
         this.files = files;
         this.root = root;
         this.progress = progress;
         this.threads = Math.clamp(Runtime.getRuntime().maxMemory() / THREAD_BYTES, 1, store.parallelism());
+        this.search = new ObjectSearch(store, threads, this);
     }
 
     /**
@@ -71,11 +59,12 @@ final class Download implements AutoCloseable {
     }
 
     /** Makes room for the frames of these logs, and deletes all other partitions. */
-    void aimAt(List<ArchivedLog> logs, Commit.Header commit) throws IOException {
-        String ofLineage = history(commit);
+    @Override
+    public void aimAt(List<ArchivedLog> logs, Commits.State commit) throws IOException {
+        String ofLineage = history(commit.header());
         boolean sameLineage = lineage.equals(ofLineage);
         lineage = ofLineage;
-        failed.clear();
+        search.forgetFailures();
         Set<Long> copies = logs.stream().map(ArchivedLog::copy).collect(Collectors.toSet());
         if (!sameLineage || !copies.containsAll(byCopy.keySet())) {
             byCopy.values().stream()
@@ -100,7 +89,7 @@ final class Download implements AutoCloseable {
         if (before != null) {
             before.close();
         }
-        used.clear();
+        search.forgetUsed();
         byCopy.put(log.copy(), LogAssembly.open(files, root, log, lineage));
     }
 
@@ -128,8 +117,8 @@ final class Download implements AutoCloseable {
         }
     }
 
-    /** @param manifest that of the commit, or a later one of its lineage: frames do not move, so its objects serve as well */
-    void fetch(Manifest manifest) throws IOException {
+    @Override
+    public void fetch(Manifest manifest) throws IOException {
         fetchObjects(manifest);
         // If nothing is missing and the chain still breaks, the frames that were there are the cause.
         fetchAgain(
@@ -139,8 +128,8 @@ final class Download implements AutoCloseable {
                 manifest);
     }
 
-    /** Call before a loss is accepted: frames of another history must not fill its gaps. */
-    void dropUnproven(Manifest manifest) throws IOException {
+    @Override
+    public void dropUnproven(Manifest manifest) throws IOException {
         fetchAgain(broken().stream().filter(LogAssembly::isOnTrial).toList(), manifest);
     }
 
@@ -161,55 +150,21 @@ final class Download implements AutoCloseable {
                     return assembly != null && assembly.missingBytes() > 0;
                 })
                 .toList();
-        // These first, so that the frames of each pack can be verified right after it.
-        fetchMixed(lacking, manifest.mixed());
-        List<DataObject> packs = new ArrayList<>();
-        for (ArchivedLog log : lacking) {
-            log.packs().stream()
-                    .filter(pack -> lacks(log, pack.extents()))
-                    .sorted(Comparator.comparing(
-                            pack -> pack.extents().getFirst(),
-                            Comparator.comparingLong(ArchivedLog.Extent::segment)
-                                    .thenComparingLong(ArchivedLog.Extent::from)))
-                    .forEach(pack -> packs.add(pack.object()));
-        }
-        Parallel.forEach(packs, threads, this::fetch);
+        search.fetch(lacking, manifest);
         Parallel.forEach(broken(), threads, LogAssembly::verify);
     }
 
-    /** The manifest does not say which of them has which frames. A standby lacks only the newest, so this goes back in growing steps. */
-    private void fetchMixed(List<ArchivedLog> logs, List<DataObject> mixed) throws IOException {
-        used.retainAll(mixed.stream().map(DataObject::key).collect(Collectors.toSet()));
-        for (long step = 1; ; step *= 2) {
-            List<ArchivedLog> lacking =
-                    logs.stream().filter(log -> lacks(log, log.unpacked())).toList();
-            List<DataObject> next = Manifest.neededBy(lacking, mixed).reversed().stream()
-                    .filter(object -> !used.contains(object.key()) && !hasFailed(object.key()))
-                    .limit(step)
-                    .toList();
-            if (next.isEmpty()) {
-                return;
-            }
-            Parallel.forEach(next, threads, this::fetch);
-            next.stream().map(DataObject::key).filter(key -> !hasFailed(key)).forEach(used::add);
-        }
-    }
-
-    private boolean lacks(ArchivedLog log, List<ArchivedLog.Extent> extents) {
+    @Override
+    public boolean lacks(ArchivedLog log, List<ArchivedLog.Extent> extents) {
         LogAssembly assembly = byCopy.get(log.copy());
         return assembly != null && assembly.lacksAny(extents);
     }
 
-    private void fetch(DataObject object) throws IOException {
-        try {
-            object.read(store, piece -> {
-                LogAssembly log = byCopy.get(piece.copy());
-                if (log != null) {
-                    advanced(log.put(piece));
-                }
-            });
-        } catch (DamagedArchiveException e) {
-            failed.put(object.key(), String.valueOf(e.getMessage()));
+    @Override
+    public void piece(Piece piece, DataObject object, boolean isPack) throws IOException {
+        LogAssembly log = byCopy.get(piece.copy());
+        if (log != null) {
+            advanced(log.put(piece));
         }
     }
 
@@ -233,24 +188,26 @@ final class Download implements AutoCloseable {
                 .toList();
     }
 
-    boolean hasFailed(String key) {
-        return failed.containsKey(key);
+    @Override
+    public boolean isBroken() {
+        return !broken().isEmpty();
     }
 
-    /** Says what is missing. Call it only if a log is broken. */
-    String loss() {
+    @Override
+    public boolean hasFailed(String key) {
+        return search.hasFailed(key);
+    }
+
+    @Override
+    public String loss() {
         List<LogAssembly> broken = broken();
-        return new TreeMap<>(failed)
-                        .values().stream()
-                                .limit(NAMED_MAX)
-                                .map(why -> why + " ")
-                                .collect(Collectors.joining())
+        return search.failures()
                 + "Messages are missing in " + broken.size() + " of " + byCopy.size() + " partitions, such as "
                 + broken.getFirst().log().ref() + ".";
     }
 
-    /** Saves the places of enough partitions, so that the next process verifies at most this many bytes again, or one share for each partition. */
-    void save(long unsavedMaxBytes) throws IOException {
+    @Override
+    public void save(long unsavedMaxBytes) throws IOException {
         long share = Math.max(1, unsavedMaxBytes / Math.clamp(byCopy.size(), 1, SHARES_MAX));
         Parallel.forEach(List.copyOf(byCopy.values()), threads, log -> log.saveAfter(share));
     }

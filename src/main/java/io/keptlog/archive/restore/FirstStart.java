@@ -50,9 +50,6 @@ final class FirstStart {
     private final List<String> missing = new ArrayList<>();
     private long lostMessages;
 
-    /** @param missing a sentence for each partition that has lost messages */
-    record Result(long epoch, long lostMessages, List<String> missing) {}
-
     FirstStart(FileLayer files, InstantSource clock, ThreadFactory threads) {
         this.threads = threads;
         this.files = files;
@@ -63,7 +60,7 @@ final class FirstStart {
      * @param broken the partitions to chain anew around what is missing. Each gets a report of its own
      * @param report for the server to show
      */
-    Result run(
+    Target.Built run(
             RestoreDirectory directory,
             Manifest manifest,
             CatalogState catalog,
@@ -90,7 +87,7 @@ final class FirstStart {
                 requireNone(opened.faults());
                 openLogs(data, reports, offsets, catalog);
             }
-            return new Result(data.epoch(), lostMessages, missing);
+            return new Target.Built(data.epoch(), lostMessages, missing, List.of());
         } catch (DataDirectoryException | KeptlogException e) {
             throw new IOException("The restored directory cannot be opened: " + e.getMessage(), e);
         }

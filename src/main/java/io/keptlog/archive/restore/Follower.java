@@ -19,9 +19,12 @@ final class Follower {
     private final ObjectStore store;
     private final Commits commits;
     private final ArchiveMarker marker;
+    private final long seen;
     private Commits.@Nullable State known;
 
-    Follower(ObjectStore store, ArchiveMarker marker, Commits.@Nullable State known) {
+    /** @param seen the number of a commit that the archive has had, or 0 */
+    Follower(ObjectStore store, ArchiveMarker marker, Commits.@Nullable State known, long seen) {
+        this.seen = seen;
         this.store = store;
         this.commits = new Commits(store);
         this.marker = marker;
@@ -42,10 +45,11 @@ final class Follower {
     /** @return a sentence if the archive ends before a commit that it has had, otherwise null */
     @Nullable
     String lostCommits(Commits.Span span) {
-        return known == null || span.newest() >= known.header().number()
+        long newest = known == null ? seen : known.header().number();
+        return span.newest() >= newest
                 ? null
-                : "The archive ends at commit " + span.newest() + ", but the standby has seen commit "
-                        + known.header().number() + " there.";
+                : "The archive ends at commit " + span.newest() + ", but the standby has seen commit " + newest
+                        + " there.";
     }
 
     /** The newest state, by a listing. */

@@ -11,33 +11,36 @@ import io.keptlog.archive.format.LineageFile;
 import io.keptlog.archive.format.Manifest;
 import io.keptlog.archive.format.Timeline;
 import io.keptlog.archive.store.ObjectStore;
-import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.RecoveryReport.Restored;
 import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.storage.ClusterWriter;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.tools.Verifier.ProgressListener;
 import java.io.IOException;
 import java.time.Instant;
 import java.time.InstantSource;
-import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.ThreadFactory;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One restore: chooses a commit, fetches its frames, and makes a data directory of them. After a failure or a kill, the same request goes on. A
- * take-over also goes on from what a {@link Standby} has left.
+ * One restore: chooses a commit, fetches its frames, and makes a data directory or a cluster of them. After a failure or a kill, the same request goes
+ * on. A take-over also goes on from what a {@link Standby} has left.
  */
 public final class Restore {
+    /** The report has to fit into ZooKeeper. */
+    private static final int MISSING_IN_CLUSTER_MAX = 200;
+
     private final ObjectStore store;
     private final Commits commits;
-    private final FileLayer files;
+    private final Opener opener;
     private final InstantSource clock;
-    private final ThreadFactory threads;
     private final RestoreRequest request;
     private final Listener listener;
 
@@ -47,6 +50,9 @@ public final class Restore {
 
         /** Before anything is fetched. */
         default void chose(long commit, Instant moment) {}
+
+        /** Before a restore into a cluster changes anything, it reads so many bytes of messages. */
+        default void checks(long bytes) {}
 
         @Override
         default void begins(long totalBytes) {}
@@ -62,16 +68,29 @@ public final class Restore {
         }
     }
 
-    private record Chosen(RestoreDirectory.Plan plan, Commits.State state) {}
+    /** A cluster cannot take something that the archive has. The message lists it. */
+    public static final class MisfitException extends IOException {
+        MisfitException(String reason) {
+            super(reason);
+        }
+    }
 
+    /** Another restore or a standby is filling the cluster. */
+    public static final class BusyException extends IOException {
+        BusyException(String reason) {
+            super(reason);
+        }
+    }
+
+    private interface Opener {
+        Target open() throws IOException;
+    }
+
+    private record Chosen(Plan plan, Commits.State state) {}
+
+    /** Into the request's directory. */
     public Restore(ObjectStore store, FileLayer files, InstantSource clock, RestoreRequest request, Listener listener) {
-        this(
-                store,
-                files,
-                clock,
-                Thread.ofPlatform().daemon().name("restore-", 0).factory(),
-                request,
-                listener);
+        this(store, files, clock, DirectoryTarget.defaultThreads(), request, listener);
     }
 
     /** @param threads for the store, when it is opened at the end */
@@ -82,63 +101,88 @@ public final class Restore {
             ThreadFactory threads,
             RestoreRequest request,
             Listener listener) {
-        this.threads = threads;
+        this(
+                store,
+                clock,
+                request,
+                listener,
+                () -> new DirectoryTarget(
+                        store, files, Objects.requireNonNull(request.dataDir()), clock, threads, listener));
+    }
+
+    /** Into a cluster. The caller closes the writer. */
+    public Restore(
+            ObjectStore store, ClusterWriter cluster, InstantSource clock, RestoreRequest request, Listener listener) {
+        this(store, clock, request, listener, () -> new ClusterTarget(store, cluster, listener));
+    }
+
+    private Restore(ObjectStore store, InstantSource clock, RestoreRequest request, Listener listener, Opener opener) {
         this.store = store;
         this.commits = new Commits(store);
-        this.files = files;
+        this.opener = opener;
         this.clock = clock;
         this.request = request;
         this.listener = listener;
     }
 
+    /** Deletes a standby or an unfinished restore from a cluster, which is then empty again. */
+    public static void abandon(ClusterWriter cluster) throws IOException {
+        try {
+            ClusterTarget.abandon(cluster);
+        } catch (KeptlogException e) {
+            throw new IOException(e.reason(), e);
+        }
+    }
+
     public RestoreReport run() throws IOException {
         ArchiveMarker marker = ArchiveMarker.read(store);
-        try (RestoreDirectory directory = RestoreDirectory.open(files, request.dataDir())) {
-            RestoreReport report = directory.finish();
+        try (Target target = opener.open()) {
+            RestoreReport report = target.finish();
             if (report != null) {
                 return report;
             }
-            Chosen resumed = resume(directory, marker);
-            if (resumed == null || !restore(directory, resumed, true, true)) {
-                if (!restore(directory, choose(directory, marker), false, true)) {
-                    boolean unused = restore(directory, choose(directory, marker), false, false);
+            Chosen resumed = resume(target, marker);
+            if (resumed == null || !restore(target, resumed, true, true)) {
+                if (!restore(target, choose(target, marker), false, true)) {
+                    boolean unused = restore(target, choose(target, marker), false, false);
                 }
             }
-            return Objects.requireNonNull(directory.finish());
+            return Objects.requireNonNull(target.finish());
+        } catch (KeptlogException e) {
+            throw new IOException(e.reason(), e);
         }
     }
 
     /** @return null when there is nothing to continue */
-    private @Nullable Chosen resume(RestoreDirectory directory, ArchiveMarker marker) throws IOException {
-        RestoreDirectory.Plan plan = directory.plan();
+    private @Nullable Chosen resume(Target target, ArchiveMarker marker) throws IOException {
+        Plan plan = target.plan();
         if (plan == null) {
             return null;
         }
         if (plan.ofStandby() && plan.archive().equals(marker.id())) {
             if (!request.takeOver()) {
-                throw new IOException(directory.root() + " is a standby. Add --take-over to make it the server's data"
-                        + " directory, or --follow to keep it current. For a drill, use another directory.");
+                throw new IOException(target.address() + " is a standby. Add --take-over to let it replace the server,"
+                        + " or --follow to keep it current. For a drill, use another " + target.kind().noun + ".");
             }
             return null;
         }
         if (!plan.archive().equals(marker.id()) || !plan.choice().equals(request.choice())) {
-            throw new IOException(directory.root()
+            throw new IOException(target.address()
                     + " has an unfinished restore from another archive, or with another --until, --commit, --topic or --take-over."
-                    + " Repeat that command, or empty the directory.");
+                    + " Repeat that command, or " + target.kind().howToEmpty + ".");
         }
         Commits.Stored stored = commits.readIfIntact(plan.commit());
-        boolean lostOwnership = request.takeOver() && !ownsArchive(directory, marker, plan);
+        boolean lostOwnership = request.takeOver() && !ownsArchive(target, marker, plan);
         if (stored == null || !stored.hash().equals(plan.hash()) || lostOwnership) {
             return null;
         }
-        directory.discardData();
+        target.resume();
         return new Chosen(plan, commits.state(plan.commit()));
     }
 
     /** Whether the archive still ends with the take-over that was made for this plan. No two take-overs have the same epoch. */
-    private boolean ownsArchive(RestoreDirectory directory, ArchiveMarker marker, RestoreDirectory.Plan plan)
-            throws IOException {
-        LineageFile.Content own = new LineageFile(files, directory.work(), marker).read();
+    private boolean ownsArchive(Target target, ArchiveMarker marker, Plan plan) throws IOException {
+        LineageFile.Content own = target.lineage(marker);
         if (own == null) {
             return false;
         }
@@ -149,8 +193,8 @@ public final class Restore {
                 && commits.spanFrom(own.sent()).newest() == own.sent();
     }
 
-    private Chosen choose(RestoreDirectory directory, ArchiveMarker marker) throws IOException {
-        var follower = new Follower(store, marker, directory.followed());
+    private Chosen choose(Target target, ArchiveMarker marker) throws IOException {
+        Follower follower = target.follower(marker);
         Commits.Span span = request.wantsNewest() ? follower.span() : commits.span();
         String lostCommits = follower.lostCommits(span);
         if (lostCommits != null && !request.acceptLoss()) {
@@ -159,9 +203,9 @@ public final class Restore {
         List<String> missing = new ArrayList<>();
         Commits.State state = choose(follower, span, missing);
         // A request that cannot work must fail before anybody is fenced.
-        var unused = RestoredCatalog.of(state.manifest().catalogState(), request.only(), 0);
-        requireSpace(directory, state.manifest());
-        directory.clear();
+        CatalogState catalog = RestoredCatalog.of(state.manifest().catalogState(), request.only(), 0);
+        target.requireRoom(wanted(state.manifest(), catalog), state, catalog, request.acceptLoss());
+        target.clear(marker);
         TakeOver takeOver = request.takeOver() ? new TakeOver(store, marker, clock) : null;
         if (takeOver != null) {
             long last = takeOver.fence(span.newest());
@@ -176,12 +220,12 @@ public final class Restore {
         }
         Jump jump = Jump.from(state, commits, span, clock.instant());
         if (takeOver != null) {
-            new LineageFile(files, directory.work(), marker).write(takeOver.begin(jump.recordedIn(state.manifest())));
+            target.keepLineage(marker, takeOver.begin(jump.recordedIn(state.manifest())));
         }
         boolean safeFence = takeOver == null || takeOver.isSafe();
-        var plan = new RestoreDirectory.Plan(
+        var plan = new Plan(
                 marker.id(), request.choice(), state.header().number(), state.hash(), safeFence, jump, missing);
-        directory.begin(plan);
+        target.begin(plan);
         return new Chosen(plan, state);
     }
 
@@ -260,80 +304,80 @@ public final class Restore {
         return logs;
     }
 
-    private void requireSpace(RestoreDirectory directory, Manifest manifest) throws IOException {
-        long needed = wanted(manifest, RestoredCatalog.of(manifest.catalogState(), request.only(), 0)).stream()
-                .mapToLong(ArchivedLog::sizeBytes)
-                .sum();
-        long free = files.usableBytes(directory.root());
-        if (needed > free && directory.plan() == null) {
-            throw new IOException(
-                    "The messages take " + needed + " bytes, but " + directory.root() + " has only " + free + " free.");
-        }
+    /** The first sentences, and one that counts the others. */
+    static List<String> atMost(int max, List<String> sentences) {
+        return sentences.size() <= max
+                ? sentences
+                : Stream.concat(sentences.stream().limit(max), Stream.of("And " + (sentences.size() - max) + " more."))
+                        .toList();
     }
 
     /** @return false when clean-up has overtaken the restore, and it should begin again with a newer commit */
-    private boolean restore(RestoreDirectory directory, Chosen chosen, boolean resumed, boolean mayBeginAgain)
-            throws IOException {
+    private boolean restore(Target target, Chosen chosen, boolean resumed, boolean mayBeginAgain) throws IOException {
         Manifest manifest = chosen.state.manifest();
         listener.chose(chosen.plan.commit(), moment(chosen.state));
         CatalogState catalog = RestoredCatalog.of(
                 manifest.catalogState(), request.only(), chosen.plan.jump().ids());
         List<ArchivedLog> logs = wanted(manifest, catalog);
-        List<PartitionRef> broken;
-        try (var download = new Download(store, files, directory.work(), listener)) {
-            download.aimAt(logs, chosen.state.header());
-            boolean outdated = fetch(download, chosen.state);
-            if (outdated && mayBeginAgain && request.wantsNewest() && !request.takeOver()) {
-                return false;
-            }
-            broken = download.broken().stream().map(log -> log.log().ref()).toList();
-            if (!broken.isEmpty() && !request.acceptLoss()) {
-                throw new LossException(download.loss()
-                        + " Add --accept-loss to restore all the rest; what was fetched is kept for that."
-                        + (request.takeOver() ? " The old server is already fenced, and archives nothing more." : ""));
-            }
-            download.finish(ChronoUnit.MICROS.between(Instant.EPOCH, clock.instant()));
+        Transfer transfer = target.transfer();
+        transfer.aimAt(logs, chosen.state);
+        boolean outdated = fetch(transfer, chosen.state);
+        if (outdated && mayBeginAgain && request.wantsNewest() && !request.takeOver()) {
+            transfer.close();
+            return false;
         }
+        if (transfer.isBroken() && !request.acceptLoss()) {
+            throw new LossException(transfer.loss()
+                    + " Add --accept-loss to restore all the rest; what was fetched is kept for that."
+                    + (request.takeOver() ? " The old server is already fenced, and archives nothing more." : ""));
+        }
+        boolean toCluster = target.kind() == Target.Kind.CLUSTER;
         List<String> missing =
-                new ArrayList<>(List.of("Everything that was written after " + moment(chosen.state) + "."));
-        missing.addAll(chosen.plan.missing());
-        missing.addAll(manifest.summary().incomplete());
-        manifest.summary().holes().forEach(hole -> missing.add(hole.text()));
-        FirstStart.Result started = new FirstStart(files, clock, threads)
-                .run(
-                        directory,
-                        manifest,
-                        catalog,
-                        chosen.plan.jump().epoch(),
-                        broken,
-                        forServer(chosen, logs, missing));
-        missing.addAll(started.missing());
-        directory.complete(new RestoreReport(
-                directory.root().toString(),
-                chosen.plan.commit(),
-                moment(chosen.state),
-                logs.size(),
-                logs.stream()
-                                .mapToLong(log -> log.endOffset() - log.firstOffset())
-                                .sum()
-                        - started.lostMessages(),
-                logs.stream().mapToLong(ArchivedLog::sizeBytes).sum(),
-                started.epoch(),
-                request.takeOver(),
-                resumed,
-                started.lostMessages(),
-                missing,
-                RestoreReport.warnings(request.takeOver(), chosen.plan.safeFence())));
+                new ArrayList<>(atMost(toCluster ? MISSING_IN_CLUSTER_MAX : Integer.MAX_VALUE, missing(chosen)));
+        Target.Built built = target.build(
+                manifest, catalog, chosen.plan.jump().epoch(), forServer(chosen, logs, missing, toCluster));
+        missing.addAll(built.missing());
+        List<String> warnings = RestoreReport.warnings(target.kind().noun, request.takeOver(), chosen.plan.safeFence());
+        warnings.addAll(built.warnings());
+        target.complete(
+                catalog,
+                new RestoreReport(
+                        toCluster ? null : target.address(),
+                        toCluster ? target.address() : null,
+                        chosen.plan.commit(),
+                        moment(chosen.state),
+                        logs.size(),
+                        logs.stream()
+                                        .mapToLong(log -> log.endOffset() - log.firstOffset())
+                                        .sum()
+                                - built.lostMessages(),
+                        logs.stream().mapToLong(ArchivedLog::sizeBytes).sum(),
+                        built.epoch(),
+                        request.takeOver(),
+                        resumed,
+                        built.lostMessages(),
+                        missing,
+                        warnings));
         return true;
     }
 
+    private static List<String> missing(Chosen chosen) {
+        Manifest.Summary summary = chosen.state.manifest().summary();
+        List<String> missing =
+                new ArrayList<>(List.of("Everything that was written after " + moment(chosen.state) + "."));
+        missing.addAll(chosen.plan.missing());
+        missing.addAll(summary.incomplete());
+        summary.holes().forEach(hole -> missing.add(hole.text()));
+        return missing;
+    }
+
     /** @return whether messages are missing only because a later commit no longer needs their objects */
-    private boolean fetch(Download download, Commits.State state) throws IOException {
-        download.fetch(state.manifest());
+    private boolean fetch(Transfer transfer, Commits.State state) throws IOException {
+        transfer.fetch(state.manifest());
         if (request.acceptLoss()) {
-            download.dropUnproven(state.manifest());
+            transfer.dropUnproven(state.manifest());
         }
-        if (download.broken().isEmpty()) {
+        if (!transfer.isBroken()) {
             return false;
         }
         Commits.Span span = commits.span();
@@ -343,13 +387,12 @@ public final class Restore {
         }
         // An heir of an earlier moment has written other frames in the same places.
         if (Download.history(newest.header()).equals(Download.history(state.header()))) {
-            download.fetch(newest.manifest());
+            transfer.fetch(newest.manifest());
         }
-        return !download.broken().isEmpty()
-                && newest.manifest().objects().noneMatch(object -> download.hasFailed(object.key()));
+        return transfer.isBroken() && newest.manifest().objects().noneMatch(object -> transfer.hasFailed(object.key()));
     }
 
-    private RecoveryReport forServer(Chosen chosen, List<ArchivedLog> logs, List<String> missing) {
+    private RecoveryReport forServer(Chosen chosen, List<ArchivedLog> logs, List<String> missing, boolean toCluster) {
         List<Restored.End> ends = logs.stream()
                 .map(log -> new Restored.End(log.ref(), log.incarnation(), log.endOffset()))
                 .toList();
@@ -358,6 +401,6 @@ public final class Restore {
                 new Restored(moment(chosen.state), chosen.plan.commit(), request.takeOver(), ends),
                 "Restored from commit " + chosen.plan.commit() + " of an archive. Missing: " + String.join(" ", missing)
                         + " Retention keeps the restored messages until this report is resolved"
-                        + (request.takeOver() ? ", or less than 10 % of the disk is free." : "."));
+                        + (request.takeOver() && !toCluster ? ", or less than 10 % of the disk is free." : "."));
     }
 }

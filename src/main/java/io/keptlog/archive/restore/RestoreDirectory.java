@@ -40,22 +40,6 @@ final class RestoreDirectory implements Closeable {
     private static final int NOTE_MAX_BYTES = 64 << 20;
     private static final int HASH_BYTES = 32;
 
-    /** What an unfinished restore was about. */
-    record Plan(
-            String archive,
-            String choice,
-            long commit,
-            String hash,
-            boolean safeFence,
-            Jump jump,
-            List<String> missing) {
-        private static final String STANDBY = "follow";
-
-        boolean ofStandby() {
-            return choice.equals(STANDBY);
-        }
-    }
-
     private final FileLayer files;
     private final Path root;
     private final Path work;
@@ -148,7 +132,7 @@ final class RestoreDirectory implements Closeable {
                     root + " has a standby or an unfinished restore of another archive. Use an empty directory.");
         }
         clear();
-        begin(new Plan(archive, Plan.STANDBY, 0, "", true, new Jump(0, 0), List.of()));
+        begin(Plan.ofStandby(archive));
     }
 
     /** Saves a state as its number, its hash, and a commit with the full manifest. So the next process need not read the commits before it. */

@@ -4,17 +4,21 @@ package io.keptlog.archive.restore;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a restore has brought back.
  *
+ * @param dataDir null after a restore into a cluster
+ * @param metadataUri of that cluster, otherwise null
  * @param moment when the state was taken
  * @param epoch the restored server continues above it
- * @param missing what the directory lacks, one sentence each
+ * @param missing what the result lacks, one sentence each
  * @param lostMessages how many of that moment's messages it lacks
  */
 public record RestoreReport(
-        String dataDir,
+        @Nullable String dataDir,
+        @Nullable String metadataUri,
         long commit,
         Instant moment,
         int partitions,
@@ -26,17 +30,18 @@ public record RestoreReport(
         long lostMessages,
         List<String> missing,
         List<String> warnings) {
-    static List<String> warnings(boolean tookOver, boolean safeFence) {
+    static List<String> warnings(String noun, boolean tookOver, boolean safeFence) {
         List<String> warnings = new ArrayList<>(
                 List.of(
-                        "Users and tokens that were deleted after this moment are back, and so are earlier passwords and permissions. Everybody has to log in again.",
+                        "Users and tokens that were deleted after this moment are back, and so are earlier passwords and permissions. Everybody has to log in again, and read links must be made again.",
                         "Idempotent producers that went on after this moment get sequence_gap.",
                         "New messages get offsets that the lost server may have used. If you use offsets as fencing tokens, compare the epoch too.",
                         "Consumers and workers get again what they finished after this moment.",
                         "Retention keeps the restored messages until you resolve the restore's report: keptlog recovery list."));
         if (!tookOver) {
             warnings.add(
-                    "This directory does not write to that archive. If it is to replace the lost server, restore with --take-over, or give it a new archive.");
+                    "This " + noun
+                            + " does not write to that archive. If it is to replace the lost server, restore with --take-over, or give it a new archive.");
         } else if (!safeFence) {
             warnings.add("The store does not keep conditional writes, so make sure that the old server is stopped.");
         }

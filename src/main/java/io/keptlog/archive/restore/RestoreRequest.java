@@ -9,13 +9,14 @@ import org.jspecify.annotations.Nullable;
 /**
  * What to restore, and where.
  *
+ * @param dataDir null for a restore into a cluster
  * @param until the newest commit at or before this time; null for the newest of all
  * @param commit exactly this one, instead of a time
  * @param only null for all topics
  * @param acceptLoss whether to go on without what is missing or damaged in the archive
  */
 public record RestoreRequest(
-        Path dataDir,
+        @Nullable Path dataDir,
         @Nullable Instant until,
         @Nullable Long commit,
         @Nullable Topic only,
@@ -35,11 +36,15 @@ public record RestoreRequest(
     }
 
     public RestoreRequest(
-            Path dataDir, @Nullable Instant until, @Nullable Topic only, boolean acceptLoss, boolean takeOver) {
+            @Nullable Path dataDir,
+            @Nullable Instant until,
+            @Nullable Topic only,
+            boolean acceptLoss,
+            boolean takeOver) {
         this(dataDir, until, null, only, acceptLoss, takeOver);
     }
 
-    public static RestoreRequest everything(Path dataDir) {
+    public static RestoreRequest everything(@Nullable Path dataDir) {
         return new RestoreRequest(dataDir, null, null, false, false);
     }
 

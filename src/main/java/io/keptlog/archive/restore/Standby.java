@@ -5,13 +5,15 @@ import io.keptlog.archive.format.ArchiveMarker;
 import io.keptlog.archive.format.Commits;
 import io.keptlog.archive.format.DamagedArchiveException;
 import io.keptlog.archive.store.ObjectStore;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.storage.ClusterWriter;
 import io.keptlog.storage.file.FileLayer;
-import io.keptlog.storage.tools.Verifier.ProgressListener;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
@@ -29,8 +31,8 @@ public final class Standby implements Closeable {
     private static final int SEARCH_EVERY_ROUNDS = 15;
 
     /**
-     * @param commit the newest that the directory has had completely; 0 before the first
-     * @param behind how long ago the directory last had all that the archive had, or else how long the standby has been running
+     * @param commit the newest that it has had completely; 0 before the first
+     * @param behind how long ago it last had all that the archive had, or else how long the standby has been running
      * @param behindBytes of the newest commit that it knows
      * @param failure why the last round failed, or null
      */
@@ -39,9 +41,26 @@ public final class Standby implements Closeable {
 
     private record Reached(long commit, @Nullable Instant moment, String hash, long nanos) {}
 
-    private final RestoreDirectory directory;
+    /** Counts what a round has still to fetch. */
+    private record Behind(AtomicLong bytes) implements Restore.Listener {
+        @Override
+        public void begins(long totalBytes) {
+            bytes.set(totalBytes);
+        }
+
+        @Override
+        public void advanced(long fetched) {
+            bytes.updateAndGet(before -> Math.max(0, before - fetched));
+        }
+    }
+
+    private interface Opener {
+        Target open(Restore.Listener progress) throws IOException;
+    }
+
+    private final ArchiveMarker marker;
+    private final Target target;
     private final Follower follower;
-    private final Download download;
     private final long unsavedMaxBytes;
     private final LongSupplier nanos;
     private final AtomicLong behindBytes = new AtomicLong();
@@ -50,29 +69,19 @@ public final class Standby implements Closeable {
     private long rounds;
     private String savedHash = "";
 
-    private Standby(
-            ObjectStore store,
-            FileLayer files,
-            RestoreDirectory directory,
-            Follower follower,
-            long unsavedMaxBytes,
-            LongSupplier nanos) {
-        this.directory = directory;
-        this.follower = follower;
+    private Standby(ObjectStore store, Opener opener, long unsavedMaxBytes, LongSupplier nanos) throws IOException {
         this.unsavedMaxBytes = unsavedMaxBytes;
         this.nanos = nanos;
         this.reached = new Reached(0, null, "", nanos.getAsLong());
-        this.download = new Download(store, files, directory.work(), new ProgressListener() {
-            @Override
-            public void begins(long totalBytes) {
-                behindBytes.set(totalBytes);
-            }
-
-            @Override
-            public void advanced(long bytes) {
-                behindBytes.updateAndGet(before -> Math.max(0, before - bytes));
-            }
-        });
+        this.marker = ArchiveMarker.read(store);
+        this.target = opener.open(new Behind(behindBytes));
+        try {
+            target.beginStandby(marker);
+            this.follower = target.follower(marker);
+        } catch (IOException | RuntimeException e) {
+            target.close();
+            throw e;
+        }
     }
 
     /**
@@ -83,15 +92,21 @@ public final class Standby implements Closeable {
     public static Standby open(
             ObjectStore store, FileLayer files, Path dataDir, long unsavedMaxBytes, LongSupplier nanos)
             throws IOException {
-        ArchiveMarker marker = ArchiveMarker.read(store);
-        RestoreDirectory directory = RestoreDirectory.open(files, dataDir);
+        return new Standby(
+                store,
+                progress -> new DirectoryTarget(
+                        store, files, dataDir, InstantSource.system(), DirectoryTarget.defaultThreads(), progress),
+                unsavedMaxBytes,
+                nanos);
+    }
+
+    /** The same for a cluster. The caller closes the writer. */
+    public static Standby open(ObjectStore store, ClusterWriter cluster, long unsavedMaxBytes, LongSupplier nanos)
+            throws IOException {
         try {
-            directory.beginStandby(marker.id());
-            var follower = new Follower(store, marker, directory.followed());
-            return new Standby(store, files, directory, follower, unsavedMaxBytes, nanos);
-        } catch (IOException | RuntimeException e) {
-            directory.close();
-            throw e;
+            return new Standby(store, progress -> new ClusterTarget(store, cluster, progress), unsavedMaxBytes, nanos);
+        } catch (KeptlogException e) {
+            throw new IOException(e.reason(), e);
         }
     }
 
@@ -99,13 +114,16 @@ public final class Standby implements Closeable {
     public void catchUp() throws IOException {
         try {
             long began = nanos.getAsLong();
+            if (failure != null) {
+                target.continueStandby(marker);
+            }
             boolean searches = failure != null || rounds++ % SEARCH_EVERY_ROUNDS == 0;
             Commits.State state = searches ? follower.search() : follower.poll();
             if (failure != null || !state.hash().equals(reached.hash)) {
                 bringTo(state);
             }
             if (searches && !state.hash().equals(savedHash)) {
-                directory.saveFollowed(state);
+                target.saveFollowed(state);
                 savedHash = state.hash();
             }
             reached = new Reached(state.header().number(), Restore.moment(state), state.hash(), began);
@@ -113,20 +131,26 @@ public final class Standby implements Closeable {
         } catch (IOException e) {
             failure = String.valueOf(e.getMessage());
             throw e;
+        } catch (KeptlogException e) {
+            // Its lock may be gone, and then the cluster may have changed.
+            target.transfer().close();
+            failure = e.reason();
+            throw new IOException(e.reason(), e);
         }
     }
 
     private void bringTo(Commits.State state) throws IOException {
+        Transfer transfer = target.transfer();
         try {
-            download.aimAt(List.copyOf(state.manifest().logs().values()), state.header());
-            download.fetch(state.manifest());
-            download.save(unsavedMaxBytes);
+            transfer.aimAt(List.copyOf(state.manifest().logs().values()), state);
+            transfer.fetch(state.manifest());
+            transfer.save(unsavedMaxBytes);
         } catch (IOException e) {
-            download.close();
+            transfer.close();
             throw e;
         }
-        if (!download.broken().isEmpty()) {
-            throw new DamagedArchiveException(download.loss());
+        if (transfer.isBroken()) {
+            throw new DamagedArchiveException(transfer.loss());
         }
     }
 
@@ -138,7 +162,6 @@ public final class Standby implements Closeable {
 
     @Override
     public void close() throws IOException {
-        download.close();
-        directory.close();
+        target.close();
     }
 }

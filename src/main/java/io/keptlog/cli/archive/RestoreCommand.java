@@ -16,6 +16,7 @@ import io.keptlog.cli.terminal.Progress;
 import io.keptlog.domain.HostPort;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.storage.ClusterWriter;
 import io.keptlog.storage.file.FileLayer;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -23,6 +24,7 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -33,24 +35,15 @@ import picocli.CommandLine.Option;
 @Command(
         name = "restore",
         description =
-                "Makes a data directory from an archive. Only reads the archive, unless --take-over is given. If it is interrupted, run it again.",
+                "Makes a data directory from an archive, or fills a new cluster. Only reads the archive, unless --take-over is given. If it is interrupted, run it again.",
         footer =
-                "Exit code: 0 restored, 1 the archive lacks something and --accept-loss was not given, 2 anything else.")
+                "Exit code: 0 restored, 1 the archive lacks something and --accept-loss was not given, or it does not fit into the cluster, 2 anything else.")
 public final class RestoreCommand implements Callable<Integer> {
-    @Option(
-            names = "--from",
-            required = true,
-            paramLabel = "URL",
-            converter = UrlConverter.class,
-            description = UrlConverter.HELP)
+    @Option(names = "--from", paramLabel = "URL", converter = UrlConverter.class, description = UrlConverter.HELP)
     private @Nullable ArchiveUrl from;
 
-    @Option(
-            names = "--data-dir",
-            required = true,
-            paramLabel = "DIR",
-            description = "A new or empty directory, or that of a standby.")
-    private Path dataDir = Path.of("");
+    @Option(names = "--data-dir", paramLabel = "DIR", description = "A new or empty directory, or that of a standby.")
+    private @Nullable Path dataDir;
 
     @Option(
             names = "--until",
@@ -73,18 +66,21 @@ public final class RestoreCommand implements Callable<Integer> {
             description = "Only this topic, with its groups and offsets, and all users.")
     private List<String> topic = new ArrayList<>();
 
-    @Option(names = "--accept-loss", description = "Goes on without what is missing or damaged in the archive.")
+    @Option(
+            names = "--accept-loss",
+            description =
+                    "Goes on without what is missing or damaged in the archive, and without messages that are too large for a cluster.")
     private boolean acceptLoss;
 
     @Option(
             names = "--take-over",
-            description = "Fences the old server, and lets the new directory continue the archive.")
+            description = "Fences the old server, and lets the new directory or cluster continue the archive.")
     private boolean takeOver;
 
     @Option(
             names = "--follow",
             description =
-                    "Runs a standby: keeps the directory current until it is stopped. --take-over then fetches only the rest.")
+                    "Runs a standby: keeps the directory or cluster current until it is stopped. --take-over then fetches only the rest.")
     private boolean follow;
 
     @Option(
@@ -94,17 +90,41 @@ public final class RestoreCommand implements Callable<Integer> {
     private @Nullable String metrics;
 
     @Mixin
+    private final ClusterOptions cluster = new ClusterOptions();
+
+    @Option(
+            names = "--abandon",
+            description =
+                    "With --metadata-uri and without --from: deletes a standby or an unfinished restore, so that the cluster is empty again.")
+    private boolean abandon;
+
+    @Mixin
     private final OutputOption output = new OutputOption();
 
     @Override
     public Integer call() throws IOException, InterruptedException {
         RestoreRequest request = request();
-        if (follow) {
+        if (abandon) {
+            abandon(request);
+        } else if (from == null) {
+            throw new Misuse("Missing required option: '--from=URL'");
+        } else if (follow) {
             follow(request);
         } else {
             restore(request);
         }
         return 0;
+    }
+
+    private void abandon(RestoreRequest request) throws IOException {
+        if (from != null || follow || !request.equals(RestoreRequest.everything(null))) {
+            throw new Misuse("--abandon takes only the options of the cluster. To abandon a directory, delete it.");
+        }
+        try (ClusterWriter writer = cluster.connect()) {
+            Restore.abandon(writer);
+            output.print(
+                    Map.of("abandoned", writer.metadataUri()), "The cluster at " + writer.metadataUri() + " is empty.");
+        }
     }
 
     private void follow(RestoreRequest request) throws IOException, InterruptedException {
@@ -114,13 +134,24 @@ public final class RestoreCommand implements Callable<Integer> {
         }
         HostPort address = metrics == null ? null : address(metrics);
         try (ObjectStore store = Objects.requireNonNull(from).open();
-                Standby standby =
-                        Standby.open(store, FileLayer.system(), dataDir, Standby.UNSAVED_MAX_BYTES, System::nanoTime);
+                ClusterWriter writer = cluster.isGiven() ? cluster.connect() : null;
+                Standby standby = standby(store, writer);
                 StandbyMetrics served = address == null ? null : new StandbyMetrics(address, standby::status)) {
-            output.note(
-                    "Following the archive in " + dataDir + "." + (served == null ? "" : " Metrics: " + served.url()));
+            output.note("Following the archive in " + (writer == null ? dataDir : writer.metadataUri()) + "."
+                    + (served == null ? "" : " Metrics: " + served.url()));
             new StandbyLoop(standby, output).run();
         }
+    }
+
+    private Standby standby(ObjectStore store, @Nullable ClusterWriter writer) throws IOException {
+        return writer == null
+                ? Standby.open(
+                        store,
+                        FileLayer.system(),
+                        Objects.requireNonNull(dataDir),
+                        Standby.UNSAVED_MAX_BYTES,
+                        System::nanoTime)
+                : Standby.open(store, writer, Standby.UNSAVED_MAX_BYTES, System::nanoTime);
     }
 
     private static HostPort address(String text) throws Misuse {
@@ -135,28 +166,40 @@ public final class RestoreCommand implements Callable<Integer> {
     private void restore(RestoreRequest request) throws IOException {
         RestoreReport report;
         try (ObjectStore store = Objects.requireNonNull(from).open();
+                ClusterWriter writer = cluster.isGiven() ? cluster.connect() : null;
                 var progress = new Progress("restore")) {
-            report = new Restore(store, FileLayer.system(), InstantSource.system(), request, new Restore.Listener() {
-                        @Override
-                        public void chose(long commit, Instant moment) {
-                            output.note("Restoring commit " + commit + ", the moment " + moment + ".");
-                        }
-
-                        @Override
-                        public void begins(long totalBytes) {
-                            progress.begins(totalBytes);
-                        }
-
-                        @Override
-                        public void advanced(long bytes) {
-                            progress.advanced(bytes);
-                        }
-                    })
-                    .run();
-        } catch (Restore.LossException e) {
+            Restore restore = writer == null
+                    ? new Restore(store, FileLayer.system(), InstantSource.system(), request, listener(progress))
+                    : new Restore(store, writer, InstantSource.system(), request, listener(progress));
+            report = restore.run();
+        } catch (Restore.LossException | Restore.MisfitException e) {
             throw new Impossible(String.valueOf(e.getMessage()));
         }
         output.print(report, text(report));
+    }
+
+    private Restore.Listener listener(Progress progress) {
+        return new Restore.Listener() {
+            @Override
+            public void checks(long bytes) {
+                output.note("Checking that " + Output.size(bytes) + " of messages fit into the cluster.");
+            }
+
+            @Override
+            public void chose(long commit, Instant moment) {
+                output.note("Restoring commit " + commit + ", the moment " + moment + ".");
+            }
+
+            @Override
+            public void begins(long totalBytes) {
+                progress.begins(totalBytes);
+            }
+
+            @Override
+            public void advanced(long bytes) {
+                progress.advanced(bytes);
+            }
+        };
     }
 
     private RestoreRequest request() throws Misuse {
@@ -166,7 +209,10 @@ public final class RestoreCommand implements Callable<Integer> {
         if (metrics != null && !follow) {
             throw new Misuse("--metrics needs --follow.");
         }
-        if (dataDir.toString().isBlank()) {
+        if (cluster.isGiven() == (dataDir != null)) {
+            throw new Misuse("Give either --data-dir, or --metadata-uri for a cluster.");
+        }
+        if (dataDir != null && dataDir.toString().isBlank()) {
             throw new Misuse("--data-dir must not be empty.");
         }
         try {
@@ -183,9 +229,11 @@ public final class RestoreCommand implements Callable<Integer> {
     private static String text(RestoreReport report) {
         return "Restored " + Output.count(report.messages(), "message") + " (" + Output.size(report.bytes()) + ") in "
                 + Output.count(report.partitions(), "partition")
-                + " to " + report.dataDir() + ".\n"
+                + " to " + (report.dataDir() == null ? report.metadataUri() : report.dataDir()) + ".\n"
                 + (report.tookOver()
-                        ? "The old server is fenced. Start the new one with the same keptlog.archive.url.\n"
+                        ? "The old server is fenced. Start "
+                                + (report.dataDir() == null ? "the brokers" : "the new one")
+                                + " with the same keptlog.archive.url.\n"
                         : "")
                 + "\nMissing:\n- " + String.join("\n- ", report.missing())
                 + "\n\nTake care:\n- " + String.join("\n- ", report.warnings());

@@ -30,7 +30,7 @@ import picocli.CommandLine.Option;
         name = "dev-cluster",
         description =
                 "Starts a cluster for development on this machine: ZooKeeper, bookies and brokers. Ctrl-C stops all of"
-                        + " them.")
+                        + " them. The brokers get its variables, such as KEPTLOG_ARCHIVE_URL.")
 public final class DevClusterCommand implements Callable<Integer> {
     private static final Pattern READY = Pattern.compile("(?m)^ready (.*)$");
     private static final String LOCAL = "127.0.0.1";
@@ -39,7 +39,7 @@ public final class DevClusterCommand implements Callable<Integer> {
     @Option(names = "--bookies", description = "Number of bookies. Default: 4.")
     private int bookies = 4;
 
-    @Option(names = "--brokers", description = "Number of brokers. Default: 2.")
+    @Option(names = "--brokers", description = "Number of brokers; 0 for a cluster to restore into. Default: 2.")
     private int brokers = 2;
 
     @Option(names = "--dir", description = "Directory for data and logs. Default: ./dev-cluster.")
@@ -61,8 +61,9 @@ public final class DevClusterCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws InterruptedException {
-        if (bookies < 1 || brokers < 1) {
-            return Output.refuse("dev-cluster did not start", "--bookies and --brokers must be at least 1", 2);
+        if (bookies < 1 || brokers < 0) {
+            return Output.refuse(
+                    "dev-cluster did not start", "--bookies must be at least 1, and --brokers at least 0", 2);
         }
         var stopped = new CountDownLatch(1);
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
@@ -72,10 +73,13 @@ public final class DevClusterCommand implements Callable<Integer> {
         try {
             int zooKeeper = zooKeeper();
             storage(zooKeeper);
-            List<String> addresses = brokers(zooKeeper);
+            List<String> addresses = brokers == 0 ? List.of() : brokers(zooKeeper);
             out.println();
-            out.println("curl -u \"$KEPTLOG_ROOT_USERNAME:$KEPTLOG_ROOT_PASSWORD\" " + addresses.getFirst()
-                    + "/cluster/metadata");
+            out.println(
+                    addresses.isEmpty()
+                            ? "Its metadata-uri is zk:" + LOCAL + ":" + zooKeeper
+                            : "curl -u \"$KEPTLOG_ROOT_USERNAME:$KEPTLOG_ROOT_PASSWORD\" " + addresses.getFirst()
+                                    + "/cluster/metadata");
             out.println("dev-cluster is ready; Ctrl-C stops it.");
         } catch (IOException e) {
             return Output.refuse("dev-cluster did not start", String.valueOf(e.getMessage()), 1);

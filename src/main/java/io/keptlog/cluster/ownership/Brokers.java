@@ -75,6 +75,11 @@ public final class Brokers {
         }
     }
 
+    /** Whether any broker has a session. */
+    public static boolean anyRegistered(ClusterMetadata metadata) {
+        return metadata.getLatest(PATH) != null && !metadata.children(PATH).isEmpty();
+    }
+
     PartitionLocks locks() {
         return locks;
     }

@@ -1,0 +1,363 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.restore;
+
+import io.keptlog.archive.format.ArchivedLog;
+import io.keptlog.archive.format.Commits;
+import io.keptlog.archive.format.DataObject;
+import io.keptlog.archive.format.Manifest;
+import io.keptlog.archive.format.Parallel;
+import io.keptlog.archive.format.Piece;
+import io.keptlog.archive.store.ObjectStore;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.CatalogState.Tombstone;
+import io.keptlog.domain.catalog.StreamEntry;
+import io.keptlog.storage.ClusterWriter;
+import io.keptlog.storage.journal.ArchivedOffsets;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableSet;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Brings the partitions in a cluster to a commit. Ledgers can only be appended to, so this reads each object twice: {@link #fetch} verifies the frames and
+ * finds out where they are and what does not fit, and a round of writing then reads them in their order. Nothing is kept on a local disk.
+ */
+final class ClusterTransfer implements Transfer, ObjectSearch.Receiver {
+    /** Of the heap, for an object that is being written, one that is being fetched, and the same again as garbage. */
+    private static final long THREAD_BYTES = 96 << 20;
+
+    /** Opening and saving a partition mostly wait for ZooKeeper. */
+    private static final int PARTITIONS_AT_ONCE = 16;
+
+    private static final int SHARES_MAX = 32;
+    private static final int MISFITS_NAMED_MAX = 50;
+    private static final Place AFTER_ALL = new Place(Long.MAX_VALUE, Long.MAX_VALUE);
+
+    private final ObjectStore store;
+    private final ClusterWriter cluster;
+    private final Restore.Listener listener;
+    private final int threads;
+    private final ObjectSearch search;
+
+    /** In the order of the catalog. */
+    private Map<Tombstone, LogCopy> logs = Map.of();
+
+    private Map<Long, LogCopy> byCopy = Map.of();
+    /** The notes of partitions in the cluster that the commit does not have; null before the first aim. */
+    private @Nullable Map<Tombstone, byte[]> others;
+
+    private CatalogState catalog = CatalogState.EMPTY;
+    private long commit;
+    /** Those that were fetched from since the last aim. */
+    private final List<Manifest> manifests = new ArrayList<>();
+
+    private boolean lossAccepted;
+
+    ClusterTransfer(ObjectStore store, ClusterWriter cluster, Restore.Listener listener) {
+        this.store = store;
+        this.cluster = cluster;
+        this.listener = listener;
+        this.threads = Math.clamp(Runtime.getRuntime().maxMemory() / THREAD_BYTES, 1, store.parallelism());
+        this.search = new ObjectSearch(store, threads, this);
+    }
+
+    @Override
+    public void aimAt(List<ArchivedLog> wanted, Commits.State state) throws IOException {
+        aim(wanted, state);
+        long total = wanted.stream().mapToLong(ArchivedLog::sizeBytes).sum();
+        listener.begins(total);
+        listener.advanced(total - lackingBytes());
+    }
+
+    private long lackingBytes() {
+        return logs.values().stream().mapToLong(LogCopy::lackingBytes).sum();
+    }
+
+    private void aim(List<ArchivedLog> wanted, Commits.State state) throws IOException {
+        Map<Tombstone, byte[]> notes = others == null ? new HashMap<>(cluster.partitionNotes()) : others;
+        others = notes;
+        catalog = state.manifest().catalogState();
+        commit = state.header().number();
+        manifests.clear();
+        search.forgetFailures();
+        Map<Tombstone, LogCopy> before = new HashMap<>(logs);
+        logs = new LinkedHashMap<>();
+        byCopy = new HashMap<>();
+        boolean readAgain = false;
+        for (ArchivedLog log : wanted) {
+            var id = new Tombstone(log.ref(), log.incarnation());
+            PartitionSpec spec = catalog.findPartition(log.ref());
+            if (spec != null && spec.incarnation() == log.incarnation()) {
+                LogCopy known = before.remove(id);
+                LogCopy copy = known == null ? new LogCopy(cluster, spec, log, notes.remove(id)) : known;
+                readAgain |= copy.aimAt(log, Download.history(state.header())) || known == null;
+                logs.put(id, copy);
+                byCopy.put(log.copy(), copy);
+            }
+        }
+        before.forEach((id, gone) -> {
+            gone.close();
+            notes.put(id, new byte[0]);
+        });
+        if (readAgain) {
+            search.forgetUsed();
+        }
+    }
+
+    /** Reads all frames that the cluster lacks, and fails with a list of what it cannot take. What was found serves the next aim too. */
+    void requireFit(List<ArchivedLog> wanted, Commits.State state, CatalogState restored, boolean acceptLoss)
+            throws IOException {
+        aim(wanted, state);
+        List<String> misfits = misfits(restored);
+        listener.checks(lackingBytes());
+        fetch(state.manifest());
+        if (!acceptLoss) {
+            misfits.addAll(tooLarge());
+        }
+        requireNone(misfits);
+    }
+
+    private List<String> misfits(CatalogState restored) {
+        Map<PartitionSpec, Integer> segments = new LinkedHashMap<>();
+        logs.values()
+                .forEach(log -> segments.put(log.spec(), log.log().segments().size()));
+        return new ArrayList<>(cluster.misfits(restored, segments));
+    }
+
+    private List<String> tooLarge() {
+        List<String> misfits = new ArrayList<>();
+        for (LogCopy log : logs.values()) {
+            NavigableSet<Long> offsets = log.sources().tooLarge();
+            if (!offsets.isEmpty()) {
+                PartitionRef ref = log.spec().ref();
+                StreamEntry stream = Objects.requireNonNull(catalog.streams().get(ref.streamId()));
+                misfits.add("Partition " + ref.partitionId() + " of '" + stream.name() + "/"
+                        + Objects.requireNonNull(stream.topics().get(ref.topicId()))
+                                .name() + "' has "
+                        + (offsets.size() == 1
+                                ? "a message above " + cluster.frameMaxBytes() + " bytes, at offset " + offsets.first()
+                                : offsets.size() + " messages above " + cluster.frameMaxBytes()
+                                        + " bytes, the first at offset " + offsets.first() + " and the last at "
+                                        + offsets.last())
+                        + ". Delete those messages on the server, or leave them out with --accept-loss.");
+            }
+        }
+        return misfits;
+    }
+
+    private static void requireNone(List<String> misfits) throws Restore.MisfitException {
+        if (!misfits.isEmpty()) {
+            throw new Restore.MisfitException("The archive does not fit into the cluster:\n- "
+                    + String.join("\n- ", Restore.atMost(MISFITS_NAMED_MAX, misfits)));
+        }
+    }
+
+    @Override
+    public void fetch(Manifest manifest) throws IOException {
+        manifests.add(manifest);
+        search(manifest);
+    }
+
+    private void search(Manifest manifest) throws IOException {
+        search.fetch(
+                manifest.logs().values().stream()
+                        .filter(log -> {
+                            LogCopy copy = byCopy.get(log.copy());
+                            return copy != null && copy.sources().hasHoles();
+                        })
+                        .toList(),
+                manifest);
+    }
+
+    @Override
+    public boolean lacks(ArchivedLog log, List<ArchivedLog.Extent> extents) {
+        LogCopy copy = byCopy.get(log.copy());
+        return copy != null && copy.sources().lacksAny(extents);
+    }
+
+    @Override
+    public void piece(Piece piece, DataObject object, boolean isPack) throws IOException {
+        LogCopy copy = copyOf(piece);
+        if (copy != null) {
+            copy.sources().examine(piece, object, isPack);
+        }
+    }
+
+    private @Nullable LogCopy copyOf(Piece piece) {
+        LogCopy copy = byCopy.get(piece.copy());
+        return copy != null && copy.spec().incarnation() == piece.incarnation() ? copy : null;
+    }
+
+    @Override
+    public void dropUnproven(Manifest manifest) throws IOException {
+        lossAccepted = true;
+        beginAgain(broken().stream().filter(log -> !log.isProven()).toList());
+    }
+
+    private void beginAgain(List<LogCopy> some) throws IOException {
+        if (!some.isEmpty()) {
+            some.forEach(LogCopy::beginAgain);
+            search.forgetUsed();
+            for (Manifest manifest : manifests) {
+                search(manifest);
+            }
+        }
+    }
+
+    private List<LogCopy> broken() {
+        return logs.values().stream().filter(log -> log.sources().isBroken()).toList();
+    }
+
+    @Override
+    public boolean isBroken() {
+        return !broken().isEmpty();
+    }
+
+    @Override
+    public boolean hasFailed(String key) {
+        return search.hasFailed(key);
+    }
+
+    @Override
+    public String loss() {
+        List<LogCopy> holed =
+                broken().stream().filter(log -> log.sources().hasHoles()).toList();
+        List<String> sentences = new ArrayList<>(Restore.atMost(MISFITS_NAMED_MAX, tooLarge()));
+        if (!holed.isEmpty()) {
+            sentences.add(search.failures() + "Messages are missing in " + holed.size() + " of " + logs.size()
+                    + " partitions, such as " + holed.getFirst().spec().ref() + ".");
+        }
+        return String.join(" ", sentences);
+    }
+
+    @Override
+    public void save(long unsavedMaxBytes) throws IOException {
+        requireNone(misfits(catalog));
+        write(Math.max(1, unsavedMaxBytes / Math.clamp(logs.size(), 1, SHARES_MAX)));
+    }
+
+    /** Writes all that is left, and the consumer offsets. Returns the partitions, closed. */
+    List<LogCopy> finish(ArchivedOffsets offsets, long epoch) throws IOException {
+        write(1);
+        if (isBroken()) {
+            throw new Restore.LossException(loss() + " Add --accept-loss to restore all the rest.");
+        }
+        List<LogCopy> all = List.copyOf(logs.values());
+        Parallel.forEach(all, PARTITIONS_AT_ONCE, log -> {
+            log.finish(offsets, epoch);
+            log.close();
+        });
+        return all;
+    }
+
+    private void write(long unsavedMaxBytes) throws IOException {
+        Map<Tombstone, byte[]> unwanted = Objects.requireNonNull(others);
+        Parallel.forEach(List.copyOf(unwanted.keySet()), PARTITIONS_AT_ONCE, cluster::delete);
+        unwanted.clear();
+        Map<Boolean, List<LogCopy>> current =
+                logs.values().stream().collect(Collectors.partitioningBy(LogCopy::isCurrent));
+        List<LogCopy> due = Objects.requireNonNull(current.get(false));
+        Parallel.forEach(
+                Objects.requireNonNull(current.get(true)),
+                PARTITIONS_AT_ONCE,
+                log -> log.saveIfDue(commit, unsavedMaxBytes));
+        // A partition that is written again cannot diverge, so there are two rounds at most.
+        while (!due.isEmpty()) {
+            round(
+                    due.stream()
+                            .filter(log -> lossAccepted || !log.sources().isBroken())
+                            .toList(),
+                    unsavedMaxBytes);
+            due = due.stream().filter(LogCopy::hasDiverged).toList();
+            beginAgain(due);
+        }
+    }
+
+    /** A partition's frames are in the mixed objects in their order, and its packs have those between them. */
+    private void round(List<LogCopy> due, long unsavedMaxBytes) throws IOException {
+        Parallel.forEach(due, PARTITIONS_AT_ONCE, log -> log.open(catalog));
+        Set<LogCopy> open = new HashSet<>(due);
+        ReadAhead.forEach(store, mixedOf(due), threads, pieces -> {
+            Map<LogCopy, List<Piece>> byLog = new LinkedHashMap<>();
+            for (Piece piece : pieces) {
+                LogCopy log = copyOf(piece);
+                if (open.contains(log)) {
+                    byLog.computeIfAbsent(log, unused -> new ArrayList<>()).add(piece);
+                }
+            }
+            int ahead = ahead(byLog.keySet());
+            Parallel.forEach(List.copyOf(byLog.entrySet()), threads, some -> {
+                for (Piece piece : some.getValue()) {
+                    writePacks(some.getKey(), new Place(piece.segment(), piece.position()), ahead);
+                    advanced(some.getKey().take(piece));
+                }
+            });
+        });
+        int ahead = ahead(due);
+        Parallel.forEach(due, threads, log -> writePacks(log, AFTER_ALL, ahead));
+        Parallel.forEach(due, PARTITIONS_AT_ONCE, log -> log.settle(commit, unsavedMaxBytes));
+    }
+
+    private List<DataObject> mixedOf(List<LogCopy> due) {
+        Map<DataObject, Integer> order = new HashMap<>();
+        manifests.forEach(manifest -> manifest.mixed().forEach(object -> order.putIfAbsent(object, order.size())));
+        return due.stream()
+                .flatMap(log -> log.sources().mixed().stream())
+                .distinct()
+                .sorted(Comparator.comparingLong((DataObject object) -> DataObject.commitOf(object.key()))
+                        .thenComparingInt(object -> order.getOrDefault(object, 0)))
+                .toList();
+    }
+
+    /** The partitions that have packs share the memory for reading ahead. */
+    private int ahead(Collection<LogCopy> some) {
+        long withPacks = some.stream()
+                .filter(log -> log.sources().hasPacksBefore(AFTER_ALL))
+                .count();
+        return Math.clamp(threads / Math.max(1, withPacks), 1, threads);
+    }
+
+    private void writePacks(LogCopy log, Place limit, int ahead) throws IOException {
+        List<Sources.Turn> turns = log.hasDiverged() ? List.of() : log.sources().takePacksBefore(limit);
+        Iterator<Sources.Turn> turn = turns.iterator();
+        ReadAhead.forEach(store, turns.stream().map(Sources.Turn::pack).toList(), ahead, pieces -> {
+            Place until = turn.next().until();
+            for (Piece piece : pieces) {
+                if (log.equals(copyOf(piece)) && new Place(piece.segment(), piece.position()).isBefore(until)) {
+                    advanced(log.take(piece));
+                }
+            }
+        });
+    }
+
+    private synchronized void advanced(long bytes) {
+        listener.advanced(bytes);
+    }
+
+    @Override
+    public void close() {
+        try {
+            Parallel.forEach(List.copyOf(logs.values()), PARTITIONS_AT_ONCE, LogCopy::close);
+        } catch (IOException impossible) {
+            throw new UncheckedIOException(impossible);
+        }
+        logs = Map.of();
+        byCopy = Map.of();
+        others = null;
+        lossAccepted = false;
+    }
+}

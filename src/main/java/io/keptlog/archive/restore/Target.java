@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.restore;
+
+import io.keptlog.archive.format.ArchiveMarker;
+import io.keptlog.archive.format.ArchivedLog;
+import io.keptlog.archive.format.Commits;
+import io.keptlog.archive.format.LineageFile;
+import io.keptlog.archive.format.Manifest;
+import io.keptlog.domain.RecoveryReport;
+import io.keptlog.domain.catalog.CatalogState;
+import java.io.Closeable;
+import java.io.IOException;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a restore or a standby fills, locked: a data directory or a cluster. No server uses it before {@link #complete}. After a crash at any point, it has
+ * the plan and what was fetched. For one thread.
+ */
+interface Target extends Closeable {
+    enum Kind {
+        DIRECTORY("directory", "empty the directory"),
+        CLUSTER("cluster", "delete it with --abandon");
+
+        final String noun;
+        final String howToEmpty;
+
+        Kind(String noun, String howToEmpty) {
+            this.noun = noun;
+            this.howToEmpty = howToEmpty;
+        }
+    }
+
+    Kind kind();
+
+    /** Its path or its metadata URI. */
+    String address();
+
+    /** Does what is left after {@link #complete}. Returns null if that was not reached. */
+    @Nullable
+    RestoreReport finish() throws IOException;
+
+    @Nullable
+    Plan plan() throws IOException;
+
+    /** It knows how far a standby has got. */
+    Follower follower(ArchiveMarker marker) throws IOException;
+
+    /** Fails if the moment does not fit. Changes nothing. */
+    void requireRoom(List<ArchivedLog> logs, Commits.State state, CatalogState catalog, boolean acceptLoss)
+            throws IOException;
+
+    /** Removes the work of an earlier plan, except the messages. */
+    void clear(ArchiveMarker marker) throws IOException;
+
+    void begin(Plan plan) throws IOException;
+
+    /** Prepares to carry out the same plan again. */
+    void resume() throws IOException;
+
+    void beginStandby(ArchiveMarker marker) throws IOException;
+
+    /** For a standby after a failure. Fails if the target is no longer its own. */
+    void continueStandby(ArchiveMarker marker) throws IOException;
+
+    void saveFollowed(Commits.State state) throws IOException;
+
+    LineageFile.@Nullable Content lineage(ArchiveMarker marker) throws IOException;
+
+    void keepLineage(ArchiveMarker marker, LineageFile.Content proof) throws IOException;
+
+    /** Always the same object. */
+    Transfer transfer();
+
+    /**
+     * Stores all else that a server needs of the moment that was fetched, and leaves gaps where the transfer is broken.
+     *
+     * @param epoch the server must begin above it
+     * @param report for the server to show
+     */
+    Built build(Manifest manifest, CatalogState catalog, long epoch, RecoveryReport report) throws IOException;
+
+    /** @param missing a sentence for each partition that has lost messages */
+    record Built(long epoch, long lostMessages, List<String> missing, List<String> warnings) {}
+
+    void complete(CatalogState catalog, RestoreReport report) throws IOException;
+}

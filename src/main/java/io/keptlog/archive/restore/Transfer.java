@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.restore;
+
+import io.keptlog.archive.format.ArchivedLog;
+import io.keptlog.archive.format.Commits;
+import io.keptlog.archive.format.Manifest;
+import java.io.IOException;
+import java.util.List;
+
+/** Brings the partitions of a {@link Target} to a commit, and then to later ones. For one thread. After an exception, close it; the next aim begins anew. */
+interface Transfer extends AutoCloseable {
+    /** All other partitions will be deleted. */
+    void aimAt(List<ArchivedLog> logs, Commits.State commit) throws IOException;
+
+    /** @param manifest that of the commit, or a later one of its lineage: frames do not move, so its objects serve as well */
+    void fetch(Manifest manifest) throws IOException;
+
+    /** Call before a loss is accepted: frames of another history must not fill its gaps. */
+    void dropUnproven(Manifest manifest) throws IOException;
+
+    /** Whether a partition would lack messages of the commit. */
+    boolean isBroken();
+
+    /** Whether this object is missing or damaged. */
+    boolean hasFailed(String key);
+
+    /** Says what is missing. Call it only if a partition is broken. */
+    String loss();
+
+    /** Stores the partitions that are whole, so that the next process reads at most this many bytes again, or one share for each partition. */
+    void save(long unsavedMaxBytes) throws IOException;
+
+    @Override
+    void close();
+}

@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.metadata;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.common.collect.Maps;
+import io.keptlog.cluster.support.ClusterErrors;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.domain.RecoveryReport;
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.CatalogState.Tombstone;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A restore in the metadata store: its lock, its notes, and the head of the catalog. That is a marker until the restore replaces it by the restored
+ * catalog, in one step. A broker that starts creates the same value, so only one of the two gets an empty cluster. Thread-safe.
+ */
+public final class RestoreState {
+    private static final String LOCK = ClusterMetadata.ROOT + "/restore/lock";
+    private static final String NOTES = ClusterMetadata.ROOT + "/restore/notes";
+    private static final String PARTITIONS = ClusterMetadata.ROOT + "/restore/partitions";
+
+    private final ClusterMetadata metadata;
+
+    public RestoreState(ClusterMetadata metadata) {
+        this.metadata = metadata;
+    }
+
+    public boolean tryLock() {
+        return hasLock()
+                || metadata.createEphemeral(LOCK, UUID.randomUUID().toString().getBytes(UTF_8));
+    }
+
+    public boolean hasLock() {
+        ClusterMetadata.Value lock = metadata.getLatest(LOCK);
+        return lock != null && lock.mine();
+    }
+
+    public void unlock() {
+        metadata.deleteOwn(LOCK);
+    }
+
+    public boolean hasHead() {
+        return metadata.getLatest(ClusterCatalog.HEAD) != null;
+    }
+
+    public boolean isReserved() {
+        ClusterMetadata.Value head = metadata.getLatest(ClusterCatalog.HEAD);
+        return head != null && SharedValue.isRestoring(head);
+    }
+
+    /** Whether the catalog never had a stream, and has at most the user that the first broker creates. */
+    public boolean isEmpty() {
+        return isEmpty(metadata.getLatest(ClusterCatalog.HEAD));
+    }
+
+    private boolean isEmpty(ClusterMetadata.@Nullable Value head) {
+        if (head == null || SharedValue.isRestoring(head)) {
+            return true;
+        }
+        CatalogState state = new ClusterCatalog(
+                        metadata, InstantSource.system(), QuorumPolicy.DEFAULT, () -> {}, CatalogValues.FORMAT)
+                .state();
+        return state.nextStreamId() == 0 && state.users().size() <= 1;
+    }
+
+    public void reserve() {
+        ClusterMetadata.Value head = metadata.getLatest(ClusterCatalog.HEAD);
+        if (isEmpty(head) && (head == null || !SharedValue.isRestoring(head))) {
+            var unused =
+                    metadata.replace(ClusterCatalog.HEAD, SharedValue.restoring(), head == null ? -1 : head.version());
+        }
+        if (!isReserved()) {
+            throw new KeptlogException(
+                    ErrorCode.INVALID_CONFIGURATION, "A broker has begun to use the cluster. Nothing was changed.");
+        }
+    }
+
+    public byte @Nullable [] note(String name) {
+        ClusterMetadata.Value value = metadata.getLatest(NOTES + "/" + name);
+        return value == null ? null : value.bytes();
+    }
+
+    public void putNote(String name, byte[] note) {
+        put(NOTES + "/" + name, CatalogValues.limited(note, "The restore's " + name));
+    }
+
+    private void put(String path, byte[] bytes) {
+        if (!metadata.create(path, bytes)) {
+            var unused = metadata.update(path, before -> bytes);
+        }
+    }
+
+    private static String path(Tombstone partition) {
+        return PARTITIONS + "/" + partition.ref().toString().replace('/', '-') + "-"
+                + Long.toHexString(partition.incarnation());
+    }
+
+    private static Tombstone partition(String path) {
+        String[] parts = path.substring(PARTITIONS.length() + 1).split("-", -1);
+        return new Tombstone(
+                new PartitionRef(Integer.parseInt(parts[0]), Integer.parseInt(parts[1]), Integer.parseInt(parts[2])),
+                Long.parseUnsignedLong(parts[3], 16));
+    }
+
+    private List<String> partitionPaths() {
+        return metadata.manyChildren(PARTITIONS).stream()
+                .map(name -> PARTITIONS + "/" + name)
+                .toList();
+    }
+
+    public Map<Tombstone, byte[]> partitionNotes() {
+        var notes = new HashMap<Tombstone, byte[]>();
+        metadata.getAll(partitionPaths()).forEach((path, note) -> notes.put(partition(path), note));
+        return notes;
+    }
+
+    public void putNote(Tombstone partition, byte[] note) {
+        put(path(partition), note);
+    }
+
+    public void dropNote(Tombstone partition) {
+        metadata.delete(path(partition));
+    }
+
+    public void dropNotes() {
+        metadata.deleteLater(partitionPaths());
+        // ZooKeeper answers in order, so these also wait for the others.
+        metadata.children(NOTES).stream().sorted().forEach(name -> metadata.delete(NOTES + "/" + name));
+    }
+
+    /** Replaces those of an earlier attempt. */
+    public void report(List<RecoveryReport> reports, long epoch) {
+        metadata.delete(ClusterReports.PATH);
+        RestoredEnds.write(
+                metadata,
+                epoch,
+                reports.stream()
+                        .flatMap(report -> report.restore() == null ? Stream.empty() : report.restore().ends().stream())
+                        .toList());
+        var stored = new ClusterReports(metadata);
+        reports.forEach(report -> stored.add(report.restore() == null ? report : report.withEnds(List.of())));
+    }
+
+    /** The values of a catalog that are too large, one sentence each. */
+    public static List<String> misfits(CatalogState catalog) {
+        var misfits = new ArrayList<String>();
+        var unused = encode(catalog, misfits);
+        return misfits;
+    }
+
+    /** By path. Deleted partitions and ended sessions are left out: the cluster has no data of those, and its own key for these. */
+    private static Map<String, byte[]> encode(CatalogState catalog, List<String> misfits) {
+        String change = SharedValue.MISSING.newChange();
+        var values = new HashMap<String, byte[]>();
+        catalog.streams().forEach((id, stream) -> {
+            try {
+                values.put(
+                        ClusterCatalog.path(id, change), new StreamValue(change, stream, Set.of()).encodeLimited(id));
+            } catch (KeptlogException tooLarge) {
+                misfits.add(tooLarge.reason());
+            }
+        });
+        var rest = new CatalogState(
+                catalog.nextStreamId(), new TreeMap<>(), catalog.nextUserId(), catalog.users(), Set.of(), Map.of());
+        var versions = new TreeMap<>(Maps.transformValues(catalog.streams(), stream -> change));
+        try {
+            byte[] head = SharedValue.MISSING
+                    .next(CatalogValues.FORMAT, change, versions, rest)
+                    .encode();
+            values.put(ClusterCatalog.HEAD, CatalogValues.limited(head, "The catalog's list of streams and users"));
+        } catch (KeptlogException tooLarge) {
+            misfits.add(tooLarge.reason());
+        }
+        return values;
+    }
+
+    /** The first broker deletes the values of streams that an interrupted attempt has left. */
+    public void publish(CatalogState catalog) {
+        var misfits = new ArrayList<String>();
+        Map<String, byte[]> values = encode(catalog, misfits);
+        byte[] head = values.remove(ClusterCatalog.HEAD);
+        if (head == null || !misfits.isEmpty()) {
+            throw new KeptlogException(ErrorCode.NO_SPACE, String.join(" ", misfits));
+        }
+        ClusterMetadata.Value marker = metadata.getLatest(ClusterCatalog.HEAD);
+        if (marker == null || !SharedValue.isRestoring(marker)) {
+            throw overtaken();
+        }
+        metadata.createAll(values);
+        if (metadata.replaceByUnique(ClusterCatalog.HEAD, head, marker.version())
+                .isEmpty()) {
+            throw overtaken();
+        }
+    }
+
+    private static KeptlogException overtaken() {
+        return ClusterErrors.unavailable("Another restore has finished or abandoned this one.");
+    }
+
+    /** Call this when no partition is left. */
+    public void abandon() {
+        report(List.of(), 0);
+        dropNotes();
+        metadata.delete(ClusterCatalog.HEAD);
+    }
+}
