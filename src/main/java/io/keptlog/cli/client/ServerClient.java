@@ -126,11 +126,19 @@ public final class ServerClient implements AutoCloseable {
 
     /** For requests that the server answers at once: an interrupt does not end this call. Long polls use {@link #send}. */
     public JsonNode get(String path) throws IOException {
+        boolean interrupted = false;
         try {
-            return transport.get(path, TIMEOUT).json();
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new IOException("The command was interrupted.", e);
+            while (true) {
+                try {
+                    return transport.send(Request.of("GET", path, TIMEOUT)).json();
+                } catch (InterruptedException e) {
+                    interrupted = true;
+                }
+            }
+        } finally {
+            if (interrupted) {
+                Thread.currentThread().interrupt();
+            }
         }
     }
 

@@ -7,7 +7,6 @@ import java.net.NoRouteToHostException;
 import java.net.UnknownHostException;
 import java.net.http.HttpConnectTimeoutException;
 import java.net.http.HttpTimeoutException;
-import java.nio.channels.UnresolvedAddressException;
 import java.security.cert.CertPathBuilderException;
 import java.security.cert.CertificateException;
 import java.util.function.Predicate;
@@ -20,6 +19,13 @@ public final class NoReply extends IOException {
         super(message, cause);
     }
 
+    /** No connection came about, so nothing was sent. */
+    static final class NotConnected extends IOException {
+        NotConnected(IOException cause) {
+            super(cause.getMessage(), cause);
+        }
+    }
+
     /** Whether the request has certainly reached no server. */
     public boolean wasNotSent() {
         return wasNotSent(getCause());
@@ -29,6 +35,7 @@ public final class NoReply extends IOException {
         return e instanceof ConnectException
                 || e instanceof HttpConnectTimeoutException
                 || e instanceof NoRouteToHostException
+                || e instanceof NotConnected
                 || e instanceof Authenticator.LoginFailed
                 || isTlsMismatch(e);
     }
@@ -60,14 +67,11 @@ public final class NoReply extends IOException {
             return notConnected + "the server uses http, not https.";
         }
         String reason = e.getMessage() == null ? e.getClass().getSimpleName() : e.getMessage();
-        // How the JDK's two clients say it.
-        boolean closed = reason.contains("received no bytes") || reason.contains("Unexpected end of file");
-        return "No reply from " + base + ": " + (closed ? "the connection was closed" : reason) + ".";
+        return "No reply from " + base + ": " + reason + ".";
     }
 
     private static boolean isUnknownHost(IOException e) {
-        return anyCause(
-                e, cause -> cause instanceof UnknownHostException || cause instanceof UnresolvedAddressException);
+        return anyCause(e, UnknownHostException.class::isInstance);
     }
 
     private static boolean isPlaintext(Throwable failure) {

@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client.internal;
+
+import java.io.IOException;
+import java.net.http.HttpConnectTimeoutException;
+import java.net.http.HttpTimeoutException;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLContext;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Gives each request a connection of its own, and keeps it for the next. Every connection has a deadline: that of its request, or the end of
+ * its idle time. One thread closes those that are overdue; it runs only while there are connections, and requests seldom wake it. Thread-safe.
+ */
+final class ConnectionPool implements AutoCloseable {
+    private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(10);
+    /** Keeps differences of System.nanoTime from overflowing. */
+    private static final Duration TIMEOUT_MAX = Duration.ofDays(36_500);
+
+    private final @Nullable SSLContext tls;
+    private final long idleNanos;
+    private final Set<Entry> all = new HashSet<>();
+    /** The most recently used comes first, so that spare ones expire. */
+    private final Deque<Entry> idle = new ArrayDeque<>();
+
+    private boolean watched;
+    private long nextLookNanos;
+    private boolean closed;
+
+    private static final class Entry {
+        final HttpConnection connection;
+        long deadlineNanos;
+        volatile boolean overdue;
+
+        Entry(HttpConnection connection) {
+            this.connection = connection;
+        }
+    }
+
+    /** @param tls null for that of the Java runtime */
+    ConnectionPool(@Nullable SSLContext tls, Duration idleTime) {
+        this.tls = tls;
+        this.idleNanos = idleTime.toNanos();
+    }
+
+    /** Sends the request once. Its timeout covers everything from the connect to the last byte of the response. */
+    Answer exchange(Endpoint server, Request request, @Nullable String authorization)
+            throws IOException, InterruptedException {
+        if (Thread.interrupted()) {
+            throw new InterruptedException();
+        }
+        Duration timeout = shorter(request.timeout(), TIMEOUT_MAX);
+        long deadlineNanos = System.nanoTime() + timeout.toNanos();
+        Entry entry = reuse(server, deadlineNanos);
+        if (entry == null) {
+            entry = connect(server, shorter(timeout, CONNECT_TIMEOUT), deadlineNanos);
+        }
+        try {
+            return entry.connection.exchange(request, authorization);
+        } catch (IOException e) {
+            throwIfInterrupted();
+            throw entry.overdue ? new HttpTimeoutException("it took longer than " + text(timeout)) : named(e);
+        } finally {
+            release(entry);
+        }
+    }
+
+    private @Nullable Entry reuse(Endpoint server, long deadlineNanos) {
+        Entry entry = takeIdle(server, deadlineNanos);
+        while (entry != null && entry.connection.isStale()) {
+            discard(entry);
+            entry = takeIdle(server, deadlineNanos);
+        }
+        return entry;
+    }
+
+    private synchronized @Nullable Entry takeIdle(Endpoint server, long deadlineNanos) {
+        for (Iterator<Entry> entries = idle.iterator(); entries.hasNext(); ) {
+            Entry entry = entries.next();
+            if (entry.connection.server().equals(server)) {
+                entries.remove();
+                closeAt(entry, deadlineNanos);
+                return entry;
+            }
+        }
+        return null;
+    }
+
+    private Entry connect(Endpoint server, Duration timeout, long deadlineNanos)
+            throws IOException, InterruptedException {
+        Entry entry = null;
+        boolean connected = false;
+        try {
+            entry = new Entry(new HttpConnection(server));
+            add(entry, System.nanoTime() + timeout.toNanos());
+            entry.connection.connect(tls);
+            closeAt(entry, deadlineNanos);
+            connected = true;
+            return entry;
+        } catch (IOException e) {
+            throwIfInterrupted();
+            if (entry != null && entry.overdue) {
+                throw new HttpConnectTimeoutException("connecting took longer than " + text(timeout));
+            }
+            throw NoReply.wasNotSent(e) ? e : new NoReply.NotConnected(named(e));
+        } finally {
+            if (entry != null && !connected) {
+                discard(entry);
+            }
+        }
+    }
+
+    private static void throwIfInterrupted() throws InterruptedException {
+        if (Thread.interrupted()) {
+            throw new InterruptedException();
+        }
+    }
+
+    private synchronized IOException named(IOException failure) {
+        return closed ? new IOException("the client was closed", failure) : failure;
+    }
+
+    private synchronized void add(Entry entry, long deadlineNanos) throws IOException {
+        if (closed) {
+            throw new IOException("the client was closed");
+        }
+        if (!watched) {
+            var thread = new Thread(null, this::watch, "keptlog-deadlines", 0, false);
+            thread.setDaemon(true);
+            thread.start();
+            watched = true;
+        }
+        all.add(entry);
+        closeAt(entry, deadlineNanos);
+    }
+
+    private synchronized void closeAt(Entry entry, long deadlineNanos) {
+        entry.deadlineNanos = deadlineNanos;
+        if (deadlineNanos - nextLookNanos < 0) {
+            notifyAll();
+        }
+    }
+
+    private synchronized void release(Entry entry) {
+        if (entry.connection.isReusable() && !entry.overdue && !closed) {
+            idle.addFirst(entry);
+            closeAt(entry, System.nanoTime() + idleNanos);
+        } else {
+            discard(entry);
+        }
+    }
+
+    private synchronized void discard(Entry entry) {
+        all.remove(entry);
+        entry.connection.close();
+    }
+
+    private synchronized void watch() {
+        while (!all.isEmpty()) {
+            long nowNanos = System.nanoTime();
+            long waitNanos = idleNanos;
+            for (Entry entry : all.toArray(new Entry[0])) {
+                long leftNanos = entry.deadlineNanos - nowNanos;
+                if (leftNanos > 0) {
+                    waitNanos = Math.min(waitNanos, leftNanos);
+                } else {
+                    entry.overdue = true;
+                    idle.removeLastOccurrence(entry);
+                    discard(entry);
+                }
+            }
+            nextLookNanos = nowNanos + waitNanos;
+            try {
+                TimeUnit.NANOSECONDS.timedWait(this, all.isEmpty() ? 0 : waitNanos);
+            } catch (InterruptedException e) {
+                // Without this thread, no request would have a deadline. The next one starts another.
+                closeAll();
+            }
+        }
+        watched = false;
+    }
+
+    private void closeAll() {
+        all.forEach(entry -> entry.connection.close());
+        all.clear();
+        idle.clear();
+    }
+
+    /** Also ends the requests that are under way. */
+    @Override
+    public synchronized void close() {
+        closed = true;
+        closeAll();
+        notifyAll();
+    }
+
+    private static Duration shorter(Duration one, Duration other) {
+        return one.compareTo(other) < 0 ? one : other;
+    }
+
+    private static String text(Duration time) {
+        long millis = time.toMillis();
+        return millis % 1_000 == 0 ? millis / 1_000 + " s" : millis + " ms";
+    }
+}

@@ -1,0 +1,401 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client.internal;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.keptlog.cli.client.ServerClient;
+import io.keptlog.system.harness.TestKeys;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ProxySelector;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.URI;
+import java.nio.file.Path;
+import java.security.KeyStore;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicInteger;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The transport against servers that follow a script. */
+@Timeout(120)
+class TransportTest {
+    private static final Duration LONG = Duration.ofSeconds(60);
+    private static final String OK = "HTTP/1.1 200 \r\nContent-Length: 2\r\n\r\nok";
+    private static final Authenticator NOBODY = new Authenticator() {
+        @Override
+        public Answer send(Request request, Server server) throws IOException, InterruptedException {
+            return server.exchange(request, "Bearer t");
+        }
+
+        @Override
+        public String origin() {
+            return "";
+        }
+    };
+
+    private static SSLContext serverTls;
+    private static SSLContext trust;
+
+    private final ExecutorService threads = Executors.newCachedThreadPool();
+    private final List<AutoCloseable> opened = new CopyOnWriteArrayList<>();
+    private final List<String> heads = new CopyOnWriteArrayList<>();
+    private final AtomicInteger accepted = new AtomicInteger();
+    private final AtomicInteger ended = new AtomicInteger();
+    private final ProxySelector proxies = ProxySelector.getDefault();
+
+    interface Script {
+        void play(Socket socket) throws Exception;
+    }
+
+    @BeforeAll
+    static void makeKeys(@TempDir Path directory) throws Exception {
+        Path keys = TestKeys.create(directory.resolve("server"));
+        char[] password = TestKeys.PASSWORD.toCharArray();
+        var managers = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+        managers.init(KeyStore.getInstance(keys.toFile(), password), password);
+        serverTls = SSLContext.getInstance("TLS");
+        serverTls.init(managers.getKeyManagers(), null, null);
+        trust = ServerClient.trusting(TestKeys.certificate(keys));
+    }
+
+    @AfterEach
+    void close() throws Exception {
+        ProxySelector.setDefault(proxies);
+        threads.shutdownNow();
+        for (AutoCloseable one : opened) {
+            one.close();
+        }
+    }
+
+    private URI serve(String scheme, Script script) throws IOException {
+        InetAddress here = InetAddress.getLoopbackAddress();
+        ServerSocket listener = scheme.equals("https")
+                ? serverTls.getServerSocketFactory().createServerSocket(0, 0, here)
+                : new ServerSocket(0, 0, here);
+        opened.add(listener);
+        var unused = threads.submit(() -> {
+            while (!listener.isClosed()) {
+                Socket socket = listener.accept();
+                opened.add(socket);
+                accepted.incrementAndGet();
+                var unusedToo = threads.submit(() -> {
+                    try (socket) {
+                        script.play(socket);
+                    } finally {
+                        ended.incrementAndGet();
+                    }
+                    return null;
+                });
+            }
+            return null;
+        });
+        return URI.create(scheme + "://127.0.0.1:" + listener.getLocalPort());
+    }
+
+    private String head(Socket socket) throws IOException {
+        var head = new StringBuilder();
+        while (!head.toString().endsWith("\r\n\r\n")) {
+            int next = socket.getInputStream().read();
+            if (next < 0) {
+                throw new IOException("closed");
+            }
+            head.append((char) next);
+        }
+        heads.add(head.toString());
+        return head.toString();
+    }
+
+    private byte[] request(Socket socket) throws IOException {
+        String[] parts = head(socket).split("Content-Length: ", 2);
+        return socket.getInputStream().readNBytes(parts.length == 1 ? 0 : Integer.parseInt(parts[1].strip()));
+    }
+
+    private static void write(Socket socket, String text) throws IOException {
+        socket.getOutputStream().write(text.getBytes(ISO_8859_1));
+    }
+
+    private Script always(String reply) {
+        return socket -> {
+            while (!socket.isClosed()) {
+                request(socket);
+                write(socket, reply);
+            }
+        };
+    }
+
+    private Transport to(URI server, SSLContext tls) {
+        var transport =
+                new Transport(List.of(server), tls, NOBODY, warnings -> {}, new Transport.Advice("", "Trust it.", ""));
+        opened.add(transport);
+        return transport;
+    }
+
+    private static Request post(byte[] body, Duration timeout) {
+        return new Request("POST", "/a?b=c", Map.of(), Body.of(body), timeout);
+    }
+
+    private static Request post() {
+        return post(new byte[1], LONG);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"http", "https"})
+    void bodiesOfAnySizeShareOneConnection(String scheme) throws Exception {
+        URI echo = serve(scheme, socket -> {
+            while (!socket.isClosed()) {
+                byte[] body = request(socket);
+                write(socket, "HTTP/1.1 200 OK\r\ncontent-length: " + body.length + "\r\n\r\n");
+                socket.getOutputStream().write(body);
+            }
+        });
+        Transport transport = to(URI.create(echo + "/prefix/"), trust);
+        for (int size : List.of(9_000_000, 0, 1, 16_384, 131_072, 131_073)) {
+            byte[] body = new byte[size];
+            new Random(size).nextBytes(body);
+            assertThat(transport.send(post(body, LONG)).body()).isEqualTo(body);
+        }
+        assertThat(accepted).hasValue(1);
+        assertThat(heads.getFirst())
+                .startsWith("POST /prefix/a?b=c HTTP/1.1\r\nHost: " + echo.getAuthority() + "\r\n")
+                .contains("\r\nAuthorization: Bearer t\r\n");
+    }
+
+    @Test
+    void readsEveryFramingHoweverItIsCut() throws Exception {
+        Map<String, Boolean> reusable = Map.of(
+                "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200\r\nX: a\r\n b\r\nContent-Length: 5\r\n\r\nhello", true,
+                "HTTP/1.1 200 OK\nx:a b\nTransfer-Encoding: Chunked\n\n2;e=1\r\nhe\r\n003\r\nllo\r\n0\r\nT: 1\r\n\r\n",
+                        true,
+                "HTTP/1.1 200 OK\r\nX: a b\r\nConnection: TE, Close\r\nContent-Length: 5\r\n\r\nhello", false,
+                "HTTP/1.0 200 OK\r\nX: a b\r\nContent-Length: 5\r\n\r\nhello", false,
+                "HTTP/1.1 200 OK\r\nX: a b\r\n\r\nhello", false);
+        var random = new Random(1);
+        for (var reply : reusable.entrySet()) {
+            for (int i = 0; i < 50; i++) {
+                var reader = new ReplyReader(inPieces(reply.getKey(), random));
+                Answer answer = reader.read("GET");
+                assertThat(answer.body()).asString().isEqualTo("hello");
+                assertThat(answer.header("X")).containsExactly("a b");
+                assertThat(reader.isReusable()).isEqualTo(reply.getValue());
+            }
+            for (int end = 0; reply.getValue() && end < reply.getKey().length(); end++) {
+                var reader = new ReplyReader(inPieces(reply.getKey().substring(0, end), random));
+                assertThatThrownBy(() -> reader.read("GET")).hasMessage("the connection was closed");
+            }
+        }
+    }
+
+    @Test
+    void whatIsNotHttpIsAnIoException() {
+        String ok = "HTTP/1.1 200 OK\r\n";
+        var random = new Random(2);
+        List<String> replies = List.of(
+                "SSH-2.0\r\n",
+                "HTTP/1.1 2x0\r\n\r\n",
+                ok + "Content-Length: -1\r\n\r\n",
+                ok + "Content-Length: 1\r\nContent-Length: 2\r\n\r\nab",
+                ok + "Content-Length: 2000000000\r\n\r\n",
+                ok + "Content-Length: 99999999999999999999\r\n\r\n",
+                ok + "Transfer-Encoding: gzip\r\n\r\n",
+                ok + "Transfer-Encoding: chunked\r\n\r\n1\r\nab\r\n0\r\n\r\n",
+                ok + "Transfer-Encoding: chunked\r\n\r\n7fffffffffffffff\r\n",
+                ok + "X: " + "x".repeat(20_000) + "\r\n\r\n",
+                ok + "X: x\r\n".repeat(2_000) + "\r\n");
+        for (String reply : replies) {
+            assertThatThrownBy(() -> new ReplyReader(inPieces(reply, random)).read("GET"))
+                    .isInstanceOf(IOException.class);
+        }
+    }
+
+    private static InputStream inPieces(String text, Random random) {
+        return new ByteArrayInputStream(text.getBytes(ISO_8859_1)) {
+            @Override
+            public synchronized int read(byte[] into, int offset, int length) {
+                return super.read(into, offset, Math.min(length, 1 + random.nextInt(20)));
+            }
+        };
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"http", "https"})
+    void aConnectionThatTheServerHasClosedIsNotUsed(String scheme) throws Exception {
+        Transport transport = to(
+                serve(scheme, socket -> {
+                    request(socket);
+                    write(socket, OK);
+                }),
+                trust);
+        for (int i = 1; i <= 3; i++) {
+            assertThat(transport.send(post()).status()).isEqualTo(200);
+            int sent = i;
+            await().atMost(LONG).until(() -> ended.get() == sent);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"GET", "POST"})
+    void neverRepeatsARequest(String method) throws Exception {
+        Transport transport = to(
+                serve("http", socket -> {
+                    request(socket);
+                    write(socket, OK);
+                    request(socket);
+                }),
+                null);
+        transport.send(post());
+        assertThatThrownBy(() -> transport.send(Request.of(method, "/", LONG)))
+                .hasMessageContaining("the connection was closed")
+                .matches(failure -> !((NoReply) failure).wasNotSent());
+        assertThat(heads).hasSize(2);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"http", "https"})
+    void getsARefusalFromAServerThatReadsNoFurther(String scheme) throws Exception {
+        var refused = new CountDownLatch(1);
+        URI server = serve(scheme, socket -> {
+            head(socket);
+            write(socket, "HTTP/1.1 413 \r\nContent-Length: 0\r\n\r\n");
+            refused.countDown();
+            new CountDownLatch(1).await();
+        });
+        Body endless = new Body() {
+            @Override
+            public long length() {
+                return 1L << 40;
+            }
+
+            @Override
+            public void writeTo(OutputStream out) throws IOException {
+                out.write(new byte[200_000]);
+                await().atMost(LONG).until(() -> refused.getCount() == 0);
+                for (int i = 0; i < 1 << 20; i++) {
+                    out.write(new byte[1 << 20]);
+                }
+            }
+        };
+        assertThatThrownBy(() -> to(server, trust).send(new Request("POST", "/", Map.of(), endless, LONG)))
+                .matches(failure -> failure instanceof ServerRefused said && said.status() == 413);
+    }
+
+    @Test
+    void theTimeoutCoversTheHandshakeAndTheWriting() throws Exception {
+        URI deaf = serve("http", socket -> new CountDownLatch(1).await());
+        Duration brief = Duration.ofMillis(300);
+        assertThatThrownBy(() -> to(deaf, null).send(post(new byte[32 << 20], brief)))
+                .hasMessageContaining("took longer than 300 ms");
+        assertThatThrownBy(() ->
+                        to(URI.create("https://" + deaf.getAuthority()), trust).send(post(new byte[0], brief)))
+                .hasMessageContaining("connecting took longer than 300 ms")
+                .matches(failure -> ((NoReply) failure).wasNotSent());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"http", "https"})
+    void anInterruptAndACloseEndARequest(String scheme) throws Exception {
+        Transport transport = to(serve(scheme, always("")), trust);
+        for (Thread.Builder kind : List.of(Thread.ofPlatform(), Thread.ofVirtual())) {
+            int before = heads.size();
+            var call = new FutureTask<>(() -> transport.send(post()));
+            Thread caller = kind.start(call);
+            await().atMost(LONG).until(() -> heads.size() > before);
+            caller.interrupt();
+            assertThatThrownBy(call::get).hasCauseInstanceOf(InterruptedException.class);
+        }
+        var call = threads.submit(() -> transport.send(post()));
+        await().atMost(LONG).until(() -> heads.size() == 3);
+        transport.close();
+        assertThatThrownBy(call::get).hasMessageContaining("the client was closed");
+        await().atMost(LONG).until(() -> ended.get() == 3);
+    }
+
+    @Test
+    void closesAnIdleConnection() throws Exception {
+        try (var pool = new ConnectionPool(null, Duration.ofMillis(50))) {
+            Endpoint server = Endpoint.of(serve("http", always(OK)).toString());
+            for (int i = 1; i <= 2; i++) {
+                assertThat(pool.exchange(server, post(), null).status()).isEqualTo(200);
+                int sent = i;
+                await().atMost(LONG).until(() -> ended.get() == sent);
+            }
+        }
+    }
+
+    @Test
+    void checksTheCertificate() throws Exception {
+        URI server = serve("https", always(OK));
+        assertThatThrownBy(() -> to(server, null).send(post()))
+                .hasMessageContaining("not signed by a trusted CA. Trust it.")
+                .matches(NoReply::isTlsMismatch);
+        URI plain = serve("http", socket -> {
+            write(socket, OK);
+            socket.getInputStream().readAllBytes();
+        });
+        assertThatThrownBy(() ->
+                        to(URI.create("https://" + plain.getAuthority()), trust).send(post()))
+                .hasMessageContaining("the server uses http, not https");
+        assertThat(heads).isEmpty();
+    }
+
+    @Test
+    void goesThroughTheProxyOfTheRuntimeAndChecksTheNameBehindIt() throws Exception {
+        int target = serve("https", always(OK)).getPort();
+        URI proxy = serve("http", socket -> {
+            if (!head(socket).startsWith("CONNECT")) {
+                write(socket, OK);
+                return;
+            }
+            try (var onward = new Socket(InetAddress.getLoopbackAddress(), target)) {
+                write(socket, "HTTP/1.0 200 Connection established\r\n\r\n");
+                var unused = threads.submit(() -> onward.getInputStream().transferTo(socket.getOutputStream()));
+                socket.getInputStream().transferTo(onward.getOutputStream());
+            }
+        });
+        ProxySelector.setDefault(ProxySelector.of(InetSocketAddress.createUnresolved("127.0.0.1", proxy.getPort())));
+        to(URI.create("http://127.0.0.1:" + target + "/p"), null).send(Request.of("GET", "/a", LONG));
+        assertThat(heads.getLast()).startsWith("GET http://127.0.0.1:" + target + "/p/a HTTP/1.1\r\n");
+        to(URI.create("https://localhost:" + target), trust).send(post());
+        assertThat(heads.get(1))
+                .startsWith("CONNECT localhost:" + target + " HTTP/1.1\r\n")
+                .doesNotContain("Bearer");
+        assertThat(heads.getLast()).startsWith("POST /a?b=c ");
+        assertThatThrownBy(() -> to(URI.create("https://other.localhost:" + target), trust)
+                        .send(post()))
+                .hasMessageContaining("other.localhost found")
+                .matches(NoReply::isTlsMismatch);
+    }
+
+    @Test
+    void aHeaderCannotAddAnother() throws Exception {
+        Transport transport = to(serve("http", always(OK)), null);
+        assertThatThrownBy(() ->
+                        transport.send(new Request("POST", "/", Map.of("Key", "secret\r\nX: y"), Body.NONE, LONG)))
+                .isInstanceOf(IllegalArgumentException.class)
+                .hasMessageNotContaining("secret");
+        assertThat(heads).isEmpty();
+    }
+}
