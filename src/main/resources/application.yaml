@@ -130,6 +130,8 @@ springdoc:
 logging:
   pattern:
     dateformat: "yyyy-MM-dd'T'HH:mm:ss.SSSXXX,UTC"
+    # BookKeeper and Pulsar name the bookie or the ledger in a line's context (MDC), not in its message.
+    correlation: '%replace([%X] ){"^\[\] $", ""}'
   level:
     # A start that fails is reported once, in one line, by the main class.
     org.springframework.boot.SpringApplication: "off"

@@ -5,7 +5,7 @@
   <appender name="stderr" class="ch.qos.logback.core.ConsoleAppender">
     <target>System.err</target>
     <encoder>
-      <pattern>%level %logger{0}: %msg%n</pattern>
+      <pattern>%level %logger{0}: %msg%replace( %X){"^ $", ""}%n</pattern>
     </encoder>
   </appender>
   <root level="warn">

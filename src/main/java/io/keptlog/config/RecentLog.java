@@ -42,6 +42,9 @@ final class RecentLog extends AppenderBase<ILoggingEvent> implements AutoCloseab
         }
         String line = event.getInstant() + " " + event.getLevel() + " [" + event.getThreadName() + "] "
                 + event.getLoggerName() + ": " + event.getFormattedMessage();
+        if (!event.getMDCPropertyMap().isEmpty()) {
+            line += " " + event.getMDCPropertyMap();
+        }
         if (event.getThrowableProxy() != null) {
             line += "\n" + ThrowableProxyUtil.asString(event.getThrowableProxy());
         }
