@@ -34,7 +34,7 @@ services:
     restart: unless-stopped
   # Makes the cluster's root in ZooKeeper; does nothing when it is there.
   bookkeeper-init:
-    image: apache/bookkeeper:4.17.2
+    image: apache/bookkeeper:4.17.4
     profiles: [cluster]
     depends_on: [zookeeper]
     entrypoint: ["/bin/bash", "-c"]
@@ -48,7 +48,7 @@ services:
         target: /etc/bookie.conf
     restart: on-failure
   bookie-1: &bookie
-    image: apache/bookkeeper:4.17.2
+    image: apache/bookkeeper:4.17.4
     profiles: [cluster]
     depends_on:
       bookkeeper-init:

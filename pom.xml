@@ -36,8 +36,9 @@
     <aws-sdk.version>2.59.7</aws-sdk.version>
     <iggy.version>0.8.0</iggy.version>
     <jmh.version>1.37</jmh.version>
-    <!-- Boot's own Pulsar version does not resolve. -->
-    <pulsar.version>4.0.7</pulsar.version>
+    <!-- Of managed-ledger, and of the BookKeeper that it brings. -->
+    <pulsar.version>5.0.1</pulsar.version>
+    <bookkeeper.version>4.18.2</bookkeeper.version>
     <!-- Only ZooKeeper's snapshots and metrics need it; managed-ledger leaves it out. -->
     <snappy.version>1.1.10.7</snappy.version>
     <!-- The console's plots; io.keptlog.http.ConsoleController.ConsoleAssets names the same version. -->
@@ -206,10 +207,10 @@
       <artifactId>managed-ledger</artifactId>
       <version>${pulsar.version}</version>
       <exclusions>
-        <!-- Of Jetty 9.4, which has reached its end of life. -->
+        <!-- fastutil-core has all that is used, in a quarter of the size. -->
         <exclusion>
-          <groupId>org.eclipse.jetty</groupId>
-          <artifactId>jetty-servlet</artifactId>
+          <groupId>it.unimi.dsi</groupId>
+          <artifactId>fastutil</artifactId>
         </exclusion>
         <exclusion>
           <groupId>org.rocksdb</groupId>
@@ -223,10 +224,6 @@
         <exclusion>
           <groupId>io.github.oxia-db</groupId>
           <artifactId>*</artifactId>
-        </exclusion>
-        <exclusion>
-          <groupId>org.apache.pulsar</groupId>
-          <artifactId>jetcd-core-shaded</artifactId>
         </exclusion>
         <exclusion>
           <groupId>io.opentelemetry</groupId>
@@ -253,6 +250,10 @@
           <artifactId>netty-tcnative-boringssl-static</artifactId>
         </exclusion>
         <exclusion>
+          <groupId>org.bouncycastle</groupId>
+          <artifactId>bc-fips</artifactId>
+        </exclusion>
+        <exclusion>
           <groupId>org.apache.httpcomponents</groupId>
           <artifactId>httpclient</artifactId>
         </exclusion>
@@ -273,6 +274,32 @@
           <artifactId>log4j-core</artifactId>
         </exclusion>
       </exclusions>
+    </dependency>
+    <dependency>
+      <groupId>it.unimi.dsi</groupId>
+      <artifactId>fastutil-core</artifactId>
+      <version>8.5.19</version>
+      <scope>runtime</scope>
+    </dependency>
+    <dependency>
+      <!-- The metrics of the bookies of dev-cluster. -->
+      <groupId>org.apache.bookkeeper.stats</groupId>
+      <artifactId>prometheus-metrics-provider</artifactId>
+      <version>${bookkeeper.version}</version>
+      <exclusions>
+        <!-- For a server of its own, which is never started. -->
+        <exclusion>
+          <groupId>org.eclipse.jetty.ee8</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+    <dependency>
+      <!-- The ZooKeeper server of dev-cluster does not start without it. -->
+      <groupId>io.dropwizard.metrics</groupId>
+      <artifactId>metrics-core</artifactId>
+      <version>4.2.40</version>
+      <scope>runtime</scope>
     </dependency>
     <dependency>
       <!-- Named by the library's signatures; without a provider it does nothing. -->
@@ -393,7 +420,7 @@
     </dependency>
     <dependency>
       <groupId>org.apache.pulsar</groupId>
-      <artifactId>pulsar-client-admin</artifactId>
+      <artifactId>pulsar-client-admin-original</artifactId>
       <version>${pulsar.version}</version>
       <scope>test</scope>
       <exclusions>
@@ -432,7 +459,7 @@
       <!-- The admin server of BookKeeper's own distribution. -->
       <groupId>org.apache.bookkeeper.http</groupId>
       <artifactId>vertx-http-server</artifactId>
-      <version>4.17.2</version>
+      <version>${bookkeeper.version}</version>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -11,12 +11,14 @@
 # `checks/compose.sh distribution` makes only the directory with the jars, for checks/runbooks.py.
 #
 # Needs curl, Docker Compose 2.23.1 or later, and the ports 3000 to 3002. With podman: `podman system service`, and DOCKER_HOST with its socket.
-# The stand-ins need Maven and the base image of Dockerfile, and contain the jars of BookKeeper's distribution.
+# The stand-ins need Maven and the base image of Dockerfile, and contain the jars of BookKeeper's distribution,
+# in the version of pom.xml or of BOOKKEEPER_VERSION.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export KEPTLOG_ROOT_USERNAME=root KEPTLOG_ROOT_PASSWORD=compose-pass-1
 
 bookkeeper=$(grep -om1 'apache/bookkeeper:.*' compose.yaml)
+version=${BOOKKEEPER_VERSION:-$(sed -n 's/.*<bookkeeper.version>\(.*\)<.*/\1/p' pom.xml)}
 
 # What BookKeeper's own distribution has in lib and bin, as far as it is needed here.
 distribution() {
@@ -25,7 +27,7 @@ distribution() {
     cat > target/compose/pom.xml << END
 <project>
   <modelVersion>4.0.0</modelVersion>
-  <parent><groupId>org.apache.bookkeeper</groupId><artifactId>bookkeeper</artifactId><version>${bookkeeper#*:}</version><relativePath/></parent>
+  <parent><groupId>org.apache.bookkeeper</groupId><artifactId>bookkeeper</artifactId><version>${version}</version><relativePath/></parent>
   <artifactId>stand-in</artifactId>
   <packaging>pom</packaging>
   <dependencies>

@@ -194,7 +194,7 @@ spec:
       initContainers:
         # Makes the cluster's root in ZooKeeper; does nothing if it exists.
         - name: init
-          image: apache/bookkeeper:4.17.2
+          image: apache/bookkeeper:4.17.4
           command: [/bin/bash, -c]
           args: ["/opt/bookkeeper/bin/bookkeeper shell initnewcluster || /opt/bookkeeper/bin/bookkeeper shell whatisinstanceid"]
           env: &environment
@@ -212,7 +212,7 @@ spec:
             - {name: configuration, mountPath: /etc/bookkeeper}
       containers:
         - name: bookie
-          image: apache/bookkeeper:4.17.2
+          image: apache/bookkeeper:4.17.4
           command: [/opt/bookkeeper/bin/bookkeeper, bookie]
           ports:
             - {name: bookie, containerPort: 3181}
@@ -266,7 +266,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: autorecovery
-          image: apache/bookkeeper:4.17.2
+          image: apache/bookkeeper:4.17.4
           command: [/opt/bookkeeper/bin/bookkeeper, autorecovery]
           env:
             - name: POD_IP

@@ -125,7 +125,7 @@ class ClusterIT {
     void pulsarsOwnAdminClientSetsReadsAndRemovesThePolicy() throws Exception {
         cluster.createTopic("pulsar", Map.of(), 1, "persisted");
         String token = first.session(Client.USERNAME, Client.PASSWORD);
-        Map<String, String> told = PulsarAdminCalls.isolated(cluster.addresses.getLast(), token, "public/pulsar");
+        Map<String, String> told = PulsarAdminCalls.call(cluster.addresses.getLast(), token, "public/pulsar");
         assertThat(told).containsEntry("set", "[3, 3, 2]");
         assertThat(told.get("refused")).startsWith("412").contains("got 2, 3, 2");
         assertThat(told).containsEntry("kept", "[3, 3, 2]").containsEntry("removed", "[0, 0, 0]");

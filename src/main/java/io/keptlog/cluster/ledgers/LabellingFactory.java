@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ledgers;
 
+import io.github.merlimat.slog.Logger;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Map;
@@ -46,10 +47,11 @@ final class LabellingFactory extends ManagedLedgerFactoryImpl {
                     ManagedLedgerConfig settings,
                     BookKeeper.DigestType digest,
                     CreateCallback created,
-                    Map<String, byte[]> given) {
+                    Map<String, byte[]> given,
+                    Logger log) {
                 var all = new HashMap<>(given);
                 all.putAll(labels(getName().getBytes(StandardCharsets.UTF_8)));
-                super.asyncCreateLedger(client, settings, digest, created, all);
+                super.asyncCreateLedger(client, settings, digest, created, all, log);
             }
         };
     }

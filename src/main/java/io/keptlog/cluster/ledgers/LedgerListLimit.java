@@ -4,7 +4,7 @@ package io.keptlog.cluster.ledgers;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import java.util.NavigableMap;
-import org.apache.bookkeeper.mledger.proto.MLDataFormats.ManagedLedgerInfo.LedgerInfo;
+import org.apache.bookkeeper.mledger.proto.ManagedLedgerInfo.LedgerInfo;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

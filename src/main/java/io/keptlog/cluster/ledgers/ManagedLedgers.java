@@ -31,7 +31,7 @@ import org.apache.bookkeeper.mledger.Position;
 import org.apache.bookkeeper.mledger.PositionFactory;
 import org.apache.bookkeeper.mledger.impl.ManagedLedgerFactoryImpl;
 import org.apache.bookkeeper.mledger.impl.ManagedLedgerImpl;
-import org.apache.bookkeeper.mledger.proto.MLDataFormats.ManagedLedgerInfo.LedgerInfo;
+import org.apache.bookkeeper.mledger.proto.ManagedLedgerInfo.LedgerInfo;
 import org.apache.pulsar.common.api.proto.CommandSubscribe.InitialPosition;
 import org.apache.pulsar.metadata.api.extended.MetadataStoreExtended;
 import org.jspecify.annotations.Nullable;
@@ -70,6 +70,8 @@ final class ManagedLedgers {
         retain(config, -1);
         config.setDigestType(LedgerClient.DIGEST);
         config.setPassword("");
+        // Entries are frames, which the library must not parse.
+        config.setPulsarMessageEntries(false);
         config.setMetadataOperationsTimeoutSeconds(10);
         config.setAddEntryTimeoutSeconds(10);
         config.setReadEntryTimeoutSeconds(10);
@@ -82,9 +84,6 @@ final class ManagedLedgers {
         config.setEnsembleSize(policy.ensembleSize());
         config.setWriteQuorumSize(policy.writeQuorum());
         config.setAckQuorumSize(policy.ackQuorum());
-        config.setMetadataEnsembleSize(policy.ensembleSize());
-        config.setMetadataWriteQuorumSize(policy.writeQuorum());
-        config.setMetadataAckQuorumSize(policy.ackQuorum());
     }
 
     /** The policy of the next ledger. */

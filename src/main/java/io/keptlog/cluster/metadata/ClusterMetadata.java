@@ -336,7 +336,7 @@ public final class ClusterMetadata implements AutoCloseable {
 
     /** Passes on the path of every change, on the store's own thread. The listener must return at once. */
     public void onChange(Consumer<String> listener) {
-        store.registerListener(notification -> listener.accept(notification.getPath()));
+        var unused = store.registerCancellableListener(notification -> listener.accept(notification.getPath()));
     }
 
     /** The secrets in ZooKeeper, through the session of this connection. */

@@ -3,6 +3,8 @@ package io.keptlog.cluster.metadata;
 
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import org.apache.bookkeeper.stats.NullStatsLogger;
 import org.apache.bookkeeper.zookeeper.BoundExponentialBackoffRetryPolicy;
 import org.apache.bookkeeper.zookeeper.RetryPolicy;
@@ -13,22 +15,20 @@ import org.apache.zookeeper.AsyncCallback.VoidCallback;
 import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.Watcher;
+import org.apache.zookeeper.Watcher.Event.KeeperState;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.server.quorum.QuorumPeerConfig.ConfigException;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * A ZooKeeper client that starts a new session when one has ended, as soon as a server answers. Thread-safe.
  *
- * <p>The clients of Pulsar and BookKeeper give an attempt up after one session timeout but leave it running, so that an outage ends with many connections.
- * Pulsar's also pauses for up to a minute between attempts. This one makes a
- * single attempt and waits for it, because ZooKeeper's own client tries all servers about once a second.
+ * <p>The clients of Pulsar and BookKeeper give an attempt up after one session timeout. BookKeeper's leaves it running, so that an outage ends with many
+ * connections, and Pulsar's pauses for up to a minute between attempts. This one makes a single attempt and waits for it, because ZooKeeper's own client tries all servers about once a second.
  */
 @SuppressWarnings("try") // ZooKeeper's close() throws InterruptedException.
 public final class ZooKeeperConnection extends PulsarZooKeeperClient {
-    private static final Logger LOG = LoggerFactory.getLogger(ZooKeeperConnection.class);
+    private static final int ALIVE_CHECK_MILLIS = 200;
     /** Only for an attempt that cannot even begin, or that ZooKeeper refuses. */
     private static final RetryPolicy EVERY_SECOND =
             new BoundExponentialBackoffRetryPolicy(1_000, 1_000, Integer.MAX_VALUE);
@@ -80,15 +80,24 @@ public final class ZooKeeperConnection extends PulsarZooKeeperClient {
 
     /** Throws nothing unchecked: Pulsar's class would stop the JVM. */
     @Override
-    protected ZooKeeper createZooKeeper() throws IOException, ConfigException {
+    protected ZooKeeper createZooKeeper(Watcher watcher) throws IOException, ConfigException {
         synchronized (sessionLock) {
             endedSession = getSessionId();
         }
-        ZooKeeper next = super.createZooKeeper();
+        var connected = new CountDownLatch(1);
+        // Pulsar's watcher blocks until this method has returned, so it hears nothing before the connection.
+        ZooKeeper next = super.createZooKeeper(event -> {
+            if (event.getState() == KeeperState.SyncConnected) {
+                connected.countDown();
+            }
+            if (connected.getCount() == 0) {
+                watcher.process(event);
+            }
+        });
         newest = next;
         try {
             while (!closing && next.getState().isAlive()) {
-                if (connectsInTime()) {
+                if (connected.await(ALIVE_CHECK_MILLIS, TimeUnit.MILLISECONDS)) {
                     newSession.run();
                     return next;
                 }
@@ -98,24 +107,6 @@ public final class ZooKeeperConnection extends PulsarZooKeeperClient {
             Thread.currentThread().interrupt();
         }
         return next;
-    }
-
-    private boolean connectsInTime() throws InterruptedException {
-        try {
-            waitForConnection();
-            return true;
-        } catch (KeeperException e) {
-            LOG.debug("no new session yet: {}", e.toString());
-            return false;
-        }
-    }
-
-    /** Does not wait after {@link #close}, which ends the attempts to connect. */
-    @Override
-    public void waitForConnection() throws KeeperException, InterruptedException {
-        if (!closing) {
-            super.waitForConnection();
-        }
     }
 
     @Override
