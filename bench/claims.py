@@ -110,9 +110,13 @@ def main() -> None:
         subprocess.run([go, "build", "-o", directory, "."], cwd=run.HERE / "workers", check=True)
         bench = Bench(directory + "/workers")
         keptlog = stack.enter_context(contextlib.closing(SyncedKeptlog("Keptlog", options.jar)))
-        rows: list[tuple[str, run.Process, str]] = [("claim and acknowledge", keptlog, "claims"), ("poll and store the offset", keptlog, "polls")]
+        rows: list[tuple[str, run.Process, str]] = [
+            ("acknowledge and claim in one request", keptlog, "claims-combined"),
+            ("claim, then acknowledge", keptlog, "claims"),
+            ("poll and store the offset", keptlog, "polls")]
         if shutil.which("redis-server"):
-            rows.append(("Redis Streams", stack.enter_context(contextlib.closing(run.Redis())), "redis"))
+            redis = stack.enter_context(contextlib.closing(run.Redis()))
+            rows += [("Redis Streams", redis, "redis"), ("Redis Streams, both commands in one write", redis, "redis-pipelined")]
         if shutil.which("nats-server"):
             nats = stack.enter_context(contextlib.closing(Nats(directory)))
             rows.append((nats.name, nats, "nats"))
@@ -120,7 +124,7 @@ def main() -> None:
             server.await_port()
         for _ in range(WARM_UP_ROUNDS):
             for batch, jobs in JOBS.items():
-                for _, server, protocol in rows[:2]:
+                for _, server, protocol in rows[:3]:
                     bench.once(server, protocol, batch, jobs)
         print("| jobs at a time | | jobs/s | processor µs a job |\n|---|---|---|---|")
         for batch, jobs in JOBS.items():
@@ -128,8 +132,8 @@ def main() -> None:
             for (title, _, _), results in zip(rows, zip(*rounds, strict=True), strict=True):
                 rate, cost = (statistics.median(column) for column in zip(*results, strict=True))
                 print(f"| {batch} | {title} | {rate:.0f} | {cost:.1f} |", flush=True)
-        rate, cost = bench.once(keptlog, "claims", 100, 10 * JOBS[100])
-        print(f"| 100 | claim and acknowledge, ten times the backlog | {rate:.0f} | {cost:.1f} |")
+        rate, cost = bench.once(keptlog, "claims-combined", 100, 10 * JOBS[100])
+        print(f"| 100 | acknowledge and claim in one request, ten times the backlog | {rate:.0f} | {cost:.1f} |")
         topic = bench.fill(keptlog, 0)
         print("share of a core by waiting workers:", json.dumps({workers: round(idle_cost(keptlog, topic, workers), 2) for workers in (0, 1000)}))
 

@@ -20,7 +20,7 @@ import (
 )
 
 var (
-	protocol      = flag.String("protocol", "claims", "claims, polls, redis or nats; nats-fill stores the jobs")
+	protocol      = flag.String("protocol", "claims", "claims, claims-combined, polls, redis, redis-pipelined or nats; nats-fill stores the jobs")
 	address       = flag.String("address", "", "host:port")
 	name          = flag.String("name", "", "the topic's path, or the name of the stream")
 	authorization = flag.String("authorization", "", "for HTTP")
@@ -33,6 +33,9 @@ type connection struct {
 	*bufio.ReadWriter
 	number int
 	body   []byte
+	// What the next request acknowledges.
+	claimID  string
+	redisAck []string
 }
 
 func must(err error) {
@@ -91,15 +94,24 @@ func (c *connection) http(method, path, body string) []byte {
 	return c.body
 }
 
-func claim(c *connection) int {
-	reply := c.http("POST", fmt.Sprintf("/consumer-groups/g/claims?max_messages=%d", *batch), "")
-	if len(reply) == 0 {
-		return 0
-	}
+// Returns the id of the new claim, and how many jobs it has.
+func (c *connection) claim(query string) (string, int) {
+	reply := c.http("POST", fmt.Sprintf("/consumer-groups/g/claims?max_messages=%d%s", *batch, query), "")
 	_, after, _ := bytes.Cut(reply, []byte(`"claim_id":"`))
 	id, _, _ := bytes.Cut(after, []byte(`"`))
-	count := bytes.Count(reply, []byte(`"delivery_count"`))
-	c.http("POST", "/consumer-groups/g/claims/"+string(id)+"/ack", "")
+	return string(id), bytes.Count(reply, []byte(`"delivery_count"`))
+}
+
+func claimThenAck(c *connection) int {
+	id, count := c.claim("")
+	if count > 0 {
+		c.http("POST", "/consumer-groups/g/claims/"+id+"/ack", "")
+	}
+	return count
+}
+
+func ackAndClaim(c *connection) (count int) {
+	c.claimID, count = c.claim("&ack=" + c.claimID)
 	return count
 }
 
@@ -117,12 +129,15 @@ func poll(c *connection) int {
 	return count
 }
 
-// Returns the strings of a reply, without its nesting.
-func (c *connection) redis(words ...string) []string {
+func (c *connection) redisCommand(words ...string) {
 	fmt.Fprintf(c, "*%d\r\n", len(words))
 	for _, word := range words {
 		fmt.Fprintf(c, "$%d\r\n%s\r\n", len(word), word)
 	}
+}
+
+// Returns the strings of a reply, without its nesting.
+func (c *connection) redisReply() []string {
 	var texts []string
 	for missing := 1; missing > 0; missing-- {
 		switch line := c.line(); line[0] {
@@ -138,16 +153,23 @@ func (c *connection) redis(words ...string) []string {
 }
 
 func readGroup(c *connection) int {
-	texts := c.redis("XREADGROUP", "GROUP", "g", strconv.Itoa(c.number), "COUNT", strconv.Itoa(*batch), "STREAMS", *name, ">")
-	ack := []string{"XACK", *name, "g"}
+	if len(c.redisAck) > 0 {
+		c.redisCommand(append([]string{"XACK", *name, "g"}, c.redisAck...)...)
+		if *protocol == "redis" {
+			c.redisReply()
+		}
+	}
+	c.redisCommand("XREADGROUP", "GROUP", "g", strconv.Itoa(c.number), "COUNT", strconv.Itoa(*batch), "STREAMS", *name, ">")
+	if len(c.redisAck) > 0 && *protocol == "redis-pipelined" {
+		c.redisReply()
+	}
+	texts := c.redisReply()
+	c.redisAck = c.redisAck[:0]
 	// After the stream's name: an id, a field and its value for each job.
 	for i := 1; i < len(texts); i += 3 {
-		ack = append(ack, texts[i])
+		c.redisAck = append(c.redisAck, texts[i])
 	}
-	if len(texts) > 0 {
-		c.redis(ack...)
-	}
-	return len(ack) - 3
+	return len(c.redisAck)
 }
 
 func (c *connection) publish(subject, body string, answered bool) {
@@ -216,7 +238,10 @@ func fillNats(c *connection) int {
 
 func main() {
 	flag.Parse()
-	step := map[string]func(*connection) int{"claims": claim, "polls": poll, "redis": readGroup, "nats": fetch, "nats-fill": fillNats}[*protocol]
+	step := map[string]func(*connection) int{
+		"claims": claimThenAck, "claims-combined": ackAndClaim, "polls": poll,
+		"redis": readGroup, "redis-pipelined": readGroup, "nats": fetch, "nats-fill": fillNats,
+	}[*protocol]
 	var done atomic.Int64
 	var running sync.WaitGroup
 	start := time.Now()
