@@ -1752,6 +1752,21 @@ paths:
           type: string
           enum:
           - base64
+      - description: "A claim to acknowledge first, with all its messages that were\
+          \ not released; empty for none. If that fails, nothing is claimed."
+        in: query
+        name: ack
+        schema:
+          type: string
+      - description: "Instead of max_messages: further messages that the worker may\
+          \ never begin. If the lease runs out, the delivery counts for none of them.\
+          \ More than 999 counts as 999."
+        in: query
+        name: prefetch
+        schema:
+          type: integer
+          format: int32
+          minimum: 0
       responses:
         "200":
           content:
@@ -1762,8 +1777,13 @@ paths:
               schema:
                 type: string
                 format: binary
-          description: The claim. The headers come only with application/octet-stream.
+          description: The claim. The headers that describe it come only with application/octet-stream.
           headers:
+            Keptlog-Ack:
+              description: "With ack: the members of its receipt, as name=value. An\
+                \ error has it too if the acknowledgement has succeeded."
+              schema:
+                type: string
             Keptlog-Claim-Id:
               schema:
                 type: string
@@ -1791,12 +1811,25 @@ paths:
               schema:
                 type: integer
                 format: int64
+            Keptlog-Order:
+              description: "With prefetch: the group's order."
+              schema:
+                type: string
+                enum:
+                - key
+                - partition
+                - none
             Keptlog-Partition:
               schema:
                 type: integer
                 format: int32
         "204":
           description: "There is nothing to claim, or the group is paused."
+          headers:
+            Keptlog-Ack:
+              description: As with 200.
+              schema:
+                type: string
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -1807,6 +1840,13 @@ paths:
           $ref: "#/components/responses/Refused404"
         "406":
           $ref: "#/components/responses/Refused406"
+        "409":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Error"
+          description: "claim_expired: the claim in ack has ended, or somebody else\
+            \ has its messages. Nothing was changed."
         "429":
           $ref: "#/components/responses/Refused429"
         "500":

@@ -51,10 +51,14 @@ paths:
         - {name: lease, in: query, description: "1s to 1h. Default: the group's option.", schema: {type: string}}
         - {name: partition_id, in: query, description: "Only this partition. Default: all, in turn.", schema: {type: integer, format: int64, minimum: 0, maximum: 4294967295}}
         - {name: payload, in: query, description: base64 gives the exact bytes of every payload., schema: {type: string, enum: [base64]}}
+        - {name: ack, in: query, description: "A claim to acknowledge first, with all its messages that were not released; empty for none. If that fails, nothing is claimed.", schema: {type: string}}
+        - {name: prefetch, in: query, description: "Instead of max_messages: further messages that the worker may never begin. If the lease runs out, the delivery counts for none of them. More than 999 counts as 999.", schema: {type: integer, format: int32, minimum: 0}}
       responses:
         "200":
-          description: The claim. The headers come only with application/octet-stream.
+          description: The claim. The headers that describe it come only with application/octet-stream.
           headers:
+            Keptlog-Ack: {description: "With ack: the members of its receipt, as name=value. An error has it too if the acknowledgement has succeeded.", schema: {type: string}}
+            Keptlog-Order: {description: "With prefetch: the group's order.", schema: {type: string, enum: [key, partition, none]}}
             Keptlog-Claim-Id: {schema: {type: string}}
             Keptlog-Lease-Ms: {schema: {type: integer, format: int64}}
             Keptlog-Lease-Expired: {description: As the member lease_expired., schema: {type: boolean}}
@@ -66,7 +70,13 @@ paths:
           content:
             application/json: {schema: {$ref: "#/components/schemas/Claim"}}
             application/octet-stream: {schema: {type: string, format: binary}}
-        "204": {description: "There is nothing to claim, or the group is paused."}
+        "204":
+          description: There is nothing to claim, or the group is paused.
+          headers:
+            Keptlog-Ack: {description: As with 200., schema: {type: string}}
+        "409":
+          description: "claim_expired: the claim in ack has ended, or somebody else has its messages. Nothing was changed."
+          content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/claims/{claim_id}/ack:
     post:
       operationId: acknowledgeClaim
