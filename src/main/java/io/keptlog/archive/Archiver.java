@@ -4,6 +4,7 @@ package io.keptlog.archive;
 import com.google.common.base.Suppliers;
 import io.keptlog.archive.Stopping.Stage;
 import io.keptlog.archive.commit.Committer;
+import io.keptlog.archive.commit.FileSource;
 import io.keptlog.archive.commit.RefusedException;
 import io.keptlog.archive.commit.Source;
 import io.keptlog.archive.commit.Throttle;
@@ -18,7 +19,6 @@ import io.keptlog.domain.Durability.AtRisk;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
-import io.keptlog.storage.Archive;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.log.LogManager;
 import java.io.IOException;
@@ -42,7 +42,7 @@ import org.slf4j.LoggerFactory;
  * Archives a running server, on a thread of its own: decides when to commit, wakes the writers that wait for it, and says how far behind the archive
  * is. Neither the start nor a write waits for the store, unless the write asks to.
  */
-public final class Archiver implements Archive, AutoCloseable {
+public final class Archiver implements RunningArchive {
     private static final Logger LOG = LoggerFactory.getLogger(Archiver.class);
 
     /** So much starts a commit before the interval is over. */
@@ -60,13 +60,9 @@ public final class Archiver implements Archive, AutoCloseable {
 
     private static final int HOLES_SHOWN_MAX = 10;
 
-    /** Below this share of free space, retention no longer waits for the archive. */
-    private static final double FREE_SHARE_MIN = 0.1;
-
     private final ArchiveSettings settings;
     private final Source source;
-    private final LogManager logs;
-    private final long diskBytes;
+
     private final InstantSource clock;
     private final Backlog backlog;
     private final Supplier<Totals> totals;
@@ -101,23 +97,26 @@ public final class Archiver implements Archive, AutoCloseable {
     private record Totals(AtRisk behind, List<Manifest.Hole> holes) {}
 
     /** @param diskBytes size of the data directory's file system */
-    public Archiver(ArchiveSettings settings, Source source, LogManager logs, long diskBytes, InstantSource clock) {
+    public Archiver(ArchiveSettings settings, FileSource source, LogManager logs, long diskBytes, InstantSource clock) {
+        this(settings, source, new DirectoryBacklog(logs, source, diskBytes, clock), clock);
+    }
+
+    Archiver(ArchiveSettings settings, Source source, Backlog backlog, InstantSource clock) {
         this.settings = settings;
         this.source = source;
-        this.logs = logs;
-        this.diskBytes = diskBytes;
         this.clock = clock;
-        this.backlog = new Backlog(logs, source.files(), clock);
+        this.backlog = backlog;
         this.totals = Suppliers.memoizeWithExpiration(
                 () -> new Totals(backlog.ofAll(confirmed()), backlog.holes(confirmed())), COUNT_EVERY);
     }
 
+    @Override
     public void start() {
         thread.start();
     }
 
     private void run() {
-        for (boolean last = false; !last && !is(State.REFUSED); ) {
+        for (boolean last = false; !last && !is(State.REFUSED) && !stopping.reached(Stage.CLOSED); ) {
             last = stopping.reached(Stage.LAST_COMMIT);
             BooleanSupplier due = nextCommit();
             attempt(() -> round(due));
@@ -140,11 +139,11 @@ public final class Archiver implements Archive, AutoCloseable {
     private BooleanSupplier nextCommit() {
         Deadline regular = Deadline.in(settings.interval());
         Deadline forWaiters = Deadline.in(WAITERS_EVERY);
-        long bytes = logs.appendedBytes();
+        long bytes = backlog.appendedBytes();
         return () -> stopping.reached(Stage.LAST_COMMIT)
                 || regular.passed()
                 || (waiters.get() > 0 && forWaiters.passed())
-                || (!is(State.FAILING) && Math.abs(logs.appendedBytes() - bytes) >= COMMIT_BYTES);
+                || (!is(State.FAILING) && Math.abs(backlog.appendedBytes() - bytes) >= COMMIT_BYTES);
     }
 
     private interface Step {
@@ -171,7 +170,7 @@ public final class Archiver implements Archive, AutoCloseable {
 
     private void failed(String reason, @Nullable Throwable unexpected) {
         outcome = is(State.REFUSED) ? outcome : new Outcome(State.FAILING, reason);
-        if (quietUntil.passed()) {
+        if (quietUntil.passed() && !stopping.reached(Stage.CLOSED)) {
             quietUntil = Deadline.in(WARN_EVERY);
             LOG.warn("The archive is falling behind, and the server keeps trying. {}", reason, unexpected);
         }
@@ -201,7 +200,7 @@ public final class Archiver implements Archive, AutoCloseable {
             var unused = ArchiveMarker.read(store);
             var committer = new Committer(store, source, settings.forCommits(), uploadThrottle(), clock);
             var housekeeper = new Housekeeper(committer, settings, clock, stopping, () -> is(State.FAILING));
-            known = new Place(committer, housekeeper, isOnSameDevice(store));
+            known = new Place(committer, housekeeper, backlog.sharesDeviceWith(store));
             place = known;
         }
         return known;
@@ -224,15 +223,6 @@ public final class Archiver implements Archive, AutoCloseable {
                 : outcome.reason;
     }
 
-    private boolean isOnSameDevice(ObjectStore archive) {
-        try {
-            return archive.sharesDeviceWith(source.dataDir());
-        } catch (IOException e) {
-            LOG.warn("The archive's device is unknown, so it counts as that of the data directory: {}", e.toString());
-            return true;
-        }
-    }
-
     private void release() throws IOException {
         if (store != null) {
             store.close();
@@ -252,7 +242,7 @@ public final class Archiver implements Archive, AutoCloseable {
         }
     }
 
-    private Committer.@Nullable Confirmed confirmed() {
+    Committer.@Nullable Confirmed confirmed() {
         Place open = place;
         return open == null || is(State.REFUSED) ? null : open.committer.confirmed();
     }
@@ -272,7 +262,7 @@ public final class Archiver implements Archive, AutoCloseable {
                     changed,
                     () -> archivedEnd(ref, incarnation) >= endOffset
                             || stopping.reached(Stage.WAITS_ENDED)
-                            || isGone(ref, incarnation));
+                            || backlog.isGone(ref, incarnation));
         } finally {
             lock.unlock();
             waiters.decrementAndGet();
@@ -296,11 +286,6 @@ public final class Archiver implements Archive, AutoCloseable {
                                 && fromOffset < hole.toOffset());
     }
 
-    private boolean isGone(PartitionRef ref, long incarnation) {
-        PartitionLog log = logs.find(ref);
-        return log == null || log.spec().incarnation() != incarnation;
-    }
-
     @Override
     public AtRisk behind(PartitionLog log) {
         return backlog.of(log, confirmed());
@@ -315,12 +300,7 @@ public final class Archiver implements Archive, AutoCloseable {
 
     @Override
     public boolean isDiskNearlyFull() {
-        try {
-            return (double) source.files().usableBytes(source.dataDir()) < FREE_SHARE_MIN * (double) diskBytes;
-        } catch (IOException e) {
-            LOG.warn("The free space of the disk is unknown, so retention waits for the archive: {}", e.getMessage());
-            return false;
-        }
+        return backlog.isDiskNearlyFull();
     }
 
     @Override
@@ -360,13 +340,18 @@ public final class Archiver implements Archive, AutoCloseable {
                 problems);
     }
 
-    /** The first step of a stop: writers that wait for the archive get their answer, so that the web server can finish. */
+    /** Stops without a last commit, because another broker archives now. */
+    void abandon() {
+        stopping.advanceTo(Stage.CLOSED);
+        wakeWaiters();
+    }
+
+    @Override
     public void endWaits() {
         stopping.advanceTo(Stage.WAITS_ENDED);
         wakeWaiters();
     }
 
-    /** Makes a last commit if the store is quick enough. Call while the logs are open. */
     @Override
     public void close() {
         endWaits();

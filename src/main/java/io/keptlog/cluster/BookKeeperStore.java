@@ -17,6 +17,7 @@ import io.keptlog.cluster.metadata.SharedSecrets;
 import io.keptlog.cluster.ownership.Brokers;
 import io.keptlog.cluster.ownership.Brokers.Broker;
 import io.keptlog.cluster.ownership.ClusterClaims;
+import io.keptlog.cluster.ownership.ClusterForArchive;
 import io.keptlog.cluster.ownership.ClusterLogs;
 import io.keptlog.cluster.ownership.ClusterOffsets;
 import io.keptlog.cluster.ownership.OwnershipBalancer;
@@ -25,6 +26,7 @@ import io.keptlog.cluster.ownership.PartitionLocks;
 import io.keptlog.cluster.ownership.PartitionOwnership;
 import io.keptlog.cluster.ownership.PartitionRouter;
 import io.keptlog.cluster.ownership.ServedPartitions;
+import io.keptlog.cluster.peer.ArchiveCalls;
 import io.keptlog.cluster.peer.ClusterSecret;
 import io.keptlog.cluster.peer.PeerClient;
 import io.keptlog.cluster.peer.PeerServer;
@@ -38,6 +40,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.SharedBytes;
+import io.keptlog.storage.ArchivedCluster;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.PartitionLogs;
@@ -93,6 +96,8 @@ public final class BookKeeperStore implements AutoCloseable {
     private final PeerClient peers;
     private final ReplicaAuditor auditor;
     private final ClusterReplication replication;
+    private final ServedPartitions served;
+    private final ClusterForArchive forArchive;
     private final ExecutorService executor = Executors.newThreadPerTaskExecutor(
             Thread.ofVirtual().name("cluster-", 0).factory());
     private volatile boolean handedOver;
@@ -154,6 +159,9 @@ public final class BookKeeperStore implements AutoCloseable {
                 settings.auditBytesPerSecond());
         replication = new ClusterReplication(
                 catalog, logs, brokers, ownership, client, bookieMonitor, auditor, clock, settled, executor);
+        served = new ServedPartitions(catalog, ownership, claims);
+        forArchive = new ClusterForArchive(
+                metadata, catalog, reports, replication, brokers, ownership, served, router, peers, executor);
     }
 
     /**
@@ -214,7 +222,7 @@ public final class BookKeeperStore implements AutoCloseable {
         catalog.refresh();
         catalog.prepare();
         bookieMonitor.start();
-        peerServer.start(new PeerService(new ServedPartitions(catalog, ownership, claims), auditor::result));
+        peerServer.start(new PeerService(served, auditor::result), ArchiveCalls.service(forArchive.answers()));
         metadata.onChange(this::changed);
         // Before the first request, so that a new cluster or the last upgraded broker refuses none.
         catalog.raiseFormat(brokers.catalogFormat());
@@ -357,6 +365,10 @@ public final class BookKeeperStore implements AutoCloseable {
 
     public Replication replication() {
         return replication;
+    }
+
+    public ArchivedCluster forArchive() {
+        return forArchive;
     }
 
     /** Makes no calls. */

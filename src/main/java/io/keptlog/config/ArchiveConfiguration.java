@@ -3,10 +3,13 @@ package io.keptlog.config;
 
 import io.keptlog.archive.ArchiveSettings;
 import io.keptlog.archive.Archiver;
+import io.keptlog.archive.BrokerArchive;
+import io.keptlog.archive.RunningArchive;
 import io.keptlog.archive.commit.ServerSource;
 import io.keptlog.archive.store.ArchiveUrl;
 import io.keptlog.metrics.ArchiveMeters;
 import io.keptlog.service.archive.ArchiveService;
+import io.keptlog.storage.ArchivedCluster;
 import io.keptlog.storage.RecoveryReports;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.journal.FileCatalog;
@@ -15,19 +18,20 @@ import io.keptlog.storage.log.LogManager;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.time.InstantSource;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 
-/** The archive of a single node. Without {@code keptlog.archive.url}, no thread is started and the S3 client is not loaded. */
+/** The archive. Without {@code keptlog.archive.url}, the S3 client is not loaded, and a single node starts no thread for it. */
 @Configuration(proxyBeanMethods = false)
 class ArchiveConfiguration {
     /** After the web server has finished its requests, and before {@link ServerLifecycle} closes the store. */
     private static final int LAST_COMMIT_PHASE = 1;
 
     /** A bean that always exists, because the definitions of beans are made before the settings are known. */
-    record MaybeArchiver(@Nullable Archiver archiver) {}
+    record MaybeArchiver(@Nullable RunningArchive archiver) {}
 
     @Bean
     MaybeArchiver archiver(
@@ -36,27 +40,44 @@ class ArchiveConfiguration {
             Optional<FileCatalog> catalog,
             Optional<FileOffsetStore> offsets,
             Optional<LogManager> logs,
+            Optional<ArchivedCluster> cluster,
             RecoveryReports reports,
             MeterRegistry registry,
             InstantSource clock) {
         KeptlogProperties.Archiving given = properties.archive();
-        if (given.url() == null) {
+        ArchiveSettings settings = given.url() == null
+                ? null
+                : new ArchiveSettings(
+                        ArchiveUrl.parse(given.url()),
+                        given.interval(),
+                        given.keep(),
+                        given.rate().toBytes(),
+                        given.verifyRate().toBytes(),
+                        given.verifyEvery(),
+                        given.singleWriter());
+        if (cluster.isPresent()) {
+            return new MaybeArchiver(ofBroker(settings, cluster.get(), registry, clock));
+        }
+        if (settings == null) {
             return new MaybeArchiver(null);
         }
-        var settings = new ArchiveSettings(
-                ArchiveUrl.parse(given.url()),
-                given.interval(),
-                given.keep(),
-                given.rate().toBytes(),
-                given.verifyRate().toBytes(),
-                given.verifyEvery(),
-                given.singleWriter());
         var source = new ServerSource(
                 data.orElseThrow(), catalog.orElseThrow(), offsets.orElseThrow(), logs.orElseThrow(), reports, clock);
         var archiver = new Archiver(
                 settings, source, logs.orElseThrow(), source.dataDir().toFile().getTotalSpace(), clock);
         ArchiveMeters.watch(registry, archiver::status);
         return new MaybeArchiver(archiver);
+    }
+
+    /** Other brokers may have an archive although this one has none, so its meters come when it finds that out. */
+    private static BrokerArchive ofBroker(
+            @Nullable ArchiveSettings settings, ArchivedCluster cluster, MeterRegistry registry, InstantSource clock) {
+        var watched = new AtomicBoolean();
+        return new BrokerArchive(settings, cluster, clock, archive -> {
+            if (!watched.getAndSet(true)) {
+                ArchiveMeters.watch(registry, () -> archive.exists() ? archive.status() : null);
+            }
+        });
     }
 
     @Bean
@@ -77,12 +98,12 @@ class ArchiveConfiguration {
 
     private static final class Step implements SmartLifecycle {
         private final int phase;
-        private final @Nullable Archiver archiver;
+        private final @Nullable RunningArchive archiver;
         private final boolean whole;
         private volatile boolean running;
 
         /** @param whole whether this step starts and closes the archiver, or only ends the waits */
-        Step(int phase, @Nullable Archiver archiver, boolean whole) {
+        Step(int phase, @Nullable RunningArchive archiver, boolean whole) {
             this.phase = phase;
             this.archiver = archiver;
             this.whole = whole;

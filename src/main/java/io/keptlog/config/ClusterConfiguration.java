@@ -16,6 +16,7 @@ import io.keptlog.domain.PeriodicTask;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.metrics.ClusterMeters;
 import io.keptlog.metrics.ServiceMeters;
+import io.keptlog.storage.ArchivedCluster;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.OffsetStore;
@@ -158,6 +159,11 @@ public class ClusterConfiguration {
     @Bean
     ClaimRouter claimRouter(BookKeeperStore store, ClaimKeeper keeper) {
         return store.claims(keeper);
+    }
+
+    @Bean
+    ArchivedCluster archivedCluster(BookKeeperStore store) {
+        return store.forArchive();
     }
 
     @Bean

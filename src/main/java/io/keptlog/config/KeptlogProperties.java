@@ -47,7 +47,7 @@ import org.springframework.util.unit.DataSize;
  * @param rootPassword password of the first user of a new store; requires root-username
  * @param live event streams and long polls
  * @param scrub the background check of sealed segments
- * @param archive the second place of a single node
+ * @param archive the second place of a single node or a cluster
  * @param cluster replication over several machines
  */
 @ConfigurationProperties("keptlog")
@@ -216,9 +216,6 @@ public record KeptlogProperties(
         trustedProxies = List.copyOf(trustedProxies);
         if (dataDir.toString().isBlank()) {
             throw refused("data-dir", "must not be empty");
-        }
-        if (archive.url() != null && cluster.metadataUri() != null) {
-            throw refused("archive.url", "is for a single node. In a cluster, BookKeeper keeps the copies");
         }
         requireBetween("write-timeout", writeTimeout, Duration.ofMillis(100), Duration.ofMinutes(1));
         requireBetween("flush-age", flushAge, Duration.ofMillis(10), Duration.ofHours(1));

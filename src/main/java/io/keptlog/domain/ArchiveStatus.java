@@ -7,7 +7,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the archive of a single node is worth right now.
+ * What an archive is worth right now.
  *
  * @param behind the messages that are not in it
  * @param lastCommit the moment that a restore would bring back; null before the first upload is complete

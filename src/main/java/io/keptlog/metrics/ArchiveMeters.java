@@ -4,6 +4,7 @@ package io.keptlog.metrics;
 import io.keptlog.domain.ArchiveStatus;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
+import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -14,8 +15,8 @@ public final class ArchiveMeters {
 
     private ArchiveMeters() {}
 
-    /** @param status must return at once */
-    public static void watch(MeterRegistry registry, Supplier<ArchiveStatus> status) {
+    /** @param status must return at once; null after a cluster has given its archive up */
+    public static void watch(MeterRegistry registry, Supplier<@Nullable ArchiveStatus> status) {
         var gauges = new Gauges(registry, status);
         gauges.add("behind.messages", null, "Messages that are not in the archive", now -> now.behind()
                 .messages());
@@ -53,10 +54,12 @@ public final class ArchiveMeters {
                 now -> now.lastVerified() == null ? 0 : now.lastVerified().getEpochSecond());
     }
 
-    private record Gauges(MeterRegistry registry, Supplier<ArchiveStatus> status) {
+    private record Gauges(MeterRegistry registry, Supplier<@Nullable ArchiveStatus> status) {
         /** The unit is a part of the name, because Micrometer takes meters of one name for the same. */
         void add(String name, @Nullable String unit, String description, Function<ArchiveStatus, Number> value) {
-            Gauge.builder("keptlog.archive." + name + (unit == null ? "" : "." + unit), () -> value.apply(status.get()))
+            Gauge.builder(
+                            "keptlog.archive." + name + (unit == null ? "" : "." + unit),
+                            () -> Optional.ofNullable(status.get()).map(value).orElse(Double.NaN))
                     .description(description)
                     .register(registry);
         }

@@ -7,8 +7,13 @@ import io.keptlog.domain.Durability.AtRisk;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 
-/** The second place of a single node, as the services see it. Thread-safe; only {@link #await} waits. */
+/** The second place of a server or a cluster, as the services see it. Thread-safe. */
 public interface Archive {
+    /** False on a broker while its cluster has no archive. The other methods then mean nothing. */
+    default boolean exists() {
+        return true;
+    }
+
     /** Everything before this offset is in a commit that the store has confirmed, or was deleted. 0 while the archive has not been read. */
     long archivedEnd(PartitionRef ref, long incarnation);
 
@@ -25,7 +30,7 @@ public interface Archive {
     /** Retention may delete the messages before this offset: those that are archived, or all of them when the disk is nearly full. */
     long deletableEnd(PartitionSpec partition);
 
-    /** Whether the data directory's disk is so full that retention no longer waits. */
+    /** Whether the disk of the data directory, or that of a bookie, is so full that retention no longer waits. */
     boolean isDiskNearlyFull();
 
     ArchiveStatus status();

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.reflect.Reflection;
+import io.keptlog.archive.commit.FileSource;
 import io.keptlog.archive.commit.Source;
 import io.keptlog.archive.format.ArchiveMarker;
 import io.keptlog.archive.format.Commits;
@@ -195,7 +196,7 @@ class ArchiverTest {
                 var machine = new Machine(store)) {
             assertThat(ArchiveMarker.init(store)).isTrue();
             Source real = machine.source();
-            Source hanging = Reflection.newProxy(Source.class, (proxy, method, arguments) -> {
+            FileSource hanging = Reflection.newProxy(FileSource.class, (proxy, method, arguments) -> {
                 if (method.getName().equals("capture")) {
                     hangs.countDown();
                     assertThat(Deadline.in(PATIENCE).await(goesOn)).isTrue();

@@ -11,7 +11,6 @@ import io.keptlog.archive.format.JournalCopy;
 import io.keptlog.archive.format.Manifest;
 import io.keptlog.archive.store.ObjectStore;
 import io.keptlog.domain.PartitionRef;
-import io.keptlog.storage.log.LogFiles;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
@@ -92,15 +91,15 @@ public final class Committer implements Closeable {
         if (open != null) {
             return open;
         }
-        Lineage lineage = Lineage.open(store, source.files(), source.dataDir());
+        Lineage lineage = Lineage.open(store, source);
         Manifest committed = manifest(lineage);
         var draft = new Draft(committed, store, throttle, lineage::nextNumber);
         var builder = new ObjectBuilder(source, settings.objectBytes);
         open = new Session(
                 lineage,
                 draft,
-                new Reconciler(source, draft, committed.summary(), skippedEnds, settings.keep),
-                new Uploader(source, draft, builder, settings.objectBytes / PACKS_PER_OBJECT_MAX),
+                new Reconciler(draft, committed.summary(), skippedEnds, settings.keep),
+                new Uploader(draft, builder, settings.objectBytes / PACKS_PER_OBJECT_MAX),
                 new Repacker(draft, builder));
         checkedMillis = clock.millis();
         session = open;
@@ -122,6 +121,9 @@ public final class Committer implements Closeable {
             try {
                 commit(open());
                 return;
+            } catch (RefusedException e) {
+                source.requireTurn();
+                throw e;
             } catch (Source.MomentPassedException e) {
                 if (tries == MOMENTS_MAX) {
                     throw e;
@@ -134,7 +136,7 @@ public final class Committer implements Closeable {
         confirm(open);
         Source.Moment moment = source.capture();
         List<String> incomplete = new ArrayList<>(moment.incomplete());
-        List<LogFiles> logs = open.reconciler.reconcile(moment, open.lineage.head(), incomplete);
+        List<SourceLog> logs = open.reconciler.reconcile(moment, open.lineage.head(), incomplete);
         publish(open);
         requireFence(open);
         open.uploader.upload(logs, moment.millis(), incomplete);
@@ -150,7 +152,7 @@ public final class Committer implements Closeable {
         }
         var summary = new Manifest.Summary(
                 moment.millis(),
-                moment.epoch(),
+                Math.max(moment.epoch(), before.summary().epoch()),
                 open.reconciler.holes(),
                 incomplete.stream().limit(PROBLEMS_MAX).toList());
         problems = Stream.concat(incomplete.stream(), open.repacker.problems().stream())
@@ -302,7 +304,7 @@ public final class Committer implements Closeable {
 
     /** @return false */
     private boolean noteDamage(String key, DamagedArchiveException e) {
-        LOG.error("{} It is uploaded again from the local disk.", e.getMessage());
+        LOG.error("{} It is uploaded again.", e.getMessage());
         damaged.add(key);
         return false;
     }

@@ -21,7 +21,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** A data directory that is read from outside, as the next start would find it. Its server may be running. */
-public final class DirectorySource implements Source {
+public final class DirectorySource implements FileSource {
     private final FileLayer files;
     private final DataDirectorySnapshot data;
     private final InstantSource clock;
@@ -58,7 +58,8 @@ public final class DirectorySource implements Source {
         long epoch = logs.stream()
                 .mapToLong(log -> log.end().epoch())
                 .reduce(data.epoch().orElse(0), Math::max);
-        return new Moment(millis, epoch, JournalCopy.of(catalog), JournalCopy.of(offsets), logs, List.of());
+        return new Moment(
+                millis, epoch, JournalCopy.of(catalog), JournalCopy.of(offsets), FileLog.of(this, logs), List.of());
     }
 
     private interface JournalReader {

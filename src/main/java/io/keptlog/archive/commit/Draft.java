@@ -8,11 +8,13 @@ import io.keptlog.archive.format.JournalCopy;
 import io.keptlog.archive.format.Manifest;
 import io.keptlog.archive.store.ObjectStore;
 import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -38,6 +40,12 @@ final class Draft {
 
     /** The copies that are known to have the same bytes as the local log. */
     private final Set<Long> matching = new HashSet<>();
+
+    /** The copies that cannot be repacked, and are to be replaced by a new upload. */
+    private final Set<Long> unrepeatable = new HashSet<>();
+
+    /** Those whose new upload has begun, by the new copy. They are still good. */
+    private final Map<Long, ArchivedLog> replaced = new HashMap<>();
 
     Draft(Manifest committed, ObjectStore store, Throttle throttle, LongSupplier nextCommit) {
         this.store = store;
@@ -77,6 +85,24 @@ final class Draft {
         matching.add(log.copy());
     }
 
+    void requestRenewal(ArchivedLog log) {
+        unrepeatable.add(log.copy());
+    }
+
+    boolean wantsRenewal(ArchivedLog log) {
+        return unrepeatable.contains(log.copy());
+    }
+
+    /** Begins a new copy, which replaces the old one only if it gets as far before the next commit. */
+    ArchivedLog renew(ArchivedLog old, PartitionSpec spec) {
+        ArchivedLog log = ArchivedLog.empty(spec);
+        unrepeatable.remove(old.copy());
+        replaced.put(log.copy(), old);
+        put(log);
+        markMatching(log);
+        return log;
+    }
+
     List<DataObject> mixed() {
         return mixed;
     }
@@ -101,6 +127,14 @@ final class Draft {
 
     /** Forgets the mixed objects that no partition needs any more. */
     Manifest manifest(Manifest.Summary summary, JournalCopy catalog, JournalCopy offsets) {
+        replaced.forEach((copy, old) -> {
+            ArchivedLog log = find(old.ref());
+            if (log != null && log.copy() == copy && log.endOffset() < old.endOffset()) {
+                put(old);
+                markMatching(old);
+            }
+        });
+        replaced.clear();
         mixed = new ArrayList<>(Manifest.neededBy(logs.values(), mixed));
         return new Manifest(summary, logs, mixed, catalog, offsets);
     }

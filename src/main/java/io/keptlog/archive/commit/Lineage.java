@@ -6,22 +6,23 @@ import io.keptlog.archive.format.Commit;
 import io.keptlog.archive.format.Commits;
 import io.keptlog.archive.format.DamagedArchiveException;
 import io.keptlog.archive.format.LineageFile;
+import io.keptlog.archive.format.LineageNote;
 import io.keptlog.archive.format.Manifest;
 import io.keptlog.archive.format.ManifestChange;
 import io.keptlog.archive.store.ObjectStore;
-import io.keptlog.storage.file.FileLayer;
 import java.io.Closeable;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A data directory's right to continue an archive, and the chain of commits that it writes. One thread commits; any thread may look.
+ * A source's right to continue an archive, and the chain of commits that it writes. One thread commits; any thread may look.
  *
  * <p>A commit whose outcome is unknown is sent again, unchanged, before any other.
  */
@@ -33,10 +34,13 @@ final class Lineage implements Closeable {
     /** Limits what a restore has to read when commits follow each other quickly. */
     private static final int CHANGES_PER_MANIFEST_MAX = 3_600;
 
+    /** In a cluster, each broker that was frozen with a commit of the same number may still send it. */
+    private static final int EARLIER_HASHES_MAX = 100;
+
     private final ObjectStore store;
     private final Commits commits;
     private final ArchiveMarker marker;
-    private final LineageFile file;
+    private final LineageNote file;
     private final Closeable lock;
     private final String id;
 
@@ -55,23 +59,18 @@ final class Lineage implements Closeable {
     private record Unconfirmed(Commits.State state, byte[] bytes) {}
 
     /** @throws RefusedException nothing was written to the archive */
-    static Lineage open(ObjectStore store, FileLayer files, Path dataDir) throws IOException {
+    static Lineage open(ObjectStore store, Source source) throws IOException {
         ArchiveMarker marker = ArchiveMarker.read(store);
-        var file = new LineageFile(files, dataDir, marker);
-        Closeable lock = files.lock(file.lockPath());
-        if (lock == null) {
-            throw new IOException(
-                    "Another process is copying this data directory to this archive: its server, or a backup.");
-        }
+        Source.Right right = source.openLineage(marker);
         try {
-            return new Lineage(store, marker, file, lock);
+            return new Lineage(store, marker, right.note(), right.lock());
         } catch (IOException | RuntimeException | Error e) {
-            lock.close();
+            right.lock().close();
             throw e;
         }
     }
 
-    private Lineage(ObjectStore store, ArchiveMarker marker, LineageFile file, Closeable lock) throws IOException {
+    private Lineage(ObjectStore store, ArchiveMarker marker, LineageNote file, Closeable lock) throws IOException {
         this.store = store;
         this.commits = new Commits(store);
         this.marker = marker;
@@ -82,7 +81,7 @@ final class Lineage implements Closeable {
             findHead(content);
         } else if (commits.span().newest() > 0) {
             throw new RefusedException(
-                    "The archive belongs to another data directory. After a restore without --take-over, that is intended.");
+                    "The archive belongs to another data directory or cluster. After a restore without --take-over, that is intended.");
         }
         this.noted = content;
         this.id = content == null ? ArchiveMarker.randomId() : content.lineage();
@@ -208,8 +207,12 @@ final class Lineage implements Closeable {
 
     private synchronized void noteSent(String hash) throws IOException {
         LineageFile.Content before = noted;
-        note(new LineageFile.Content(
-                id, next, hash, before != null && before.sent() == next ? before.hash() : hash, verifiedMillis()));
+        List<String> earlier = before != null && before.sent() == next
+                ? Stream.concat(Stream.of(before.hash()), before.earlierHashes().stream())
+                        .limit(EARLIER_HASHES_MAX)
+                        .toList()
+                : List.of(hash);
+        note(new LineageFile.Content(id, next, hash, earlier, verifiedMillis()));
     }
 
     /** @return false when this lineage is closed, and nothing was noted */

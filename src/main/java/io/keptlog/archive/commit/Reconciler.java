@@ -5,16 +5,8 @@ import io.keptlog.archive.format.ArchivedLog;
 import io.keptlog.archive.format.Commits;
 import io.keptlog.archive.format.Manifest;
 import io.keptlog.domain.PartitionSpec;
-import io.keptlog.domain.message.Slice.Gap;
-import io.keptlog.storage.file.FileLayer;
-import io.keptlog.storage.file.FileLayer.StoreFile;
 import io.keptlog.storage.frame.FrameChain;
-import io.keptlog.storage.frame.FrameHeader;
-import io.keptlog.storage.log.LogFiles;
-import io.keptlog.storage.log.format.RemovalFile;
 import java.io.IOException;
-import java.lang.foreign.MemorySegment;
-import java.nio.file.NoSuchFileException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -34,7 +26,6 @@ final class Reconciler {
 
     private static final Logger LOG = LoggerFactory.getLogger(Reconciler.class);
 
-    private final Source source;
     private final Draft draft;
     private final Duration keep;
     private final List<Manifest.Hole> holes;
@@ -44,9 +35,9 @@ final class Reconciler {
     private long agedMillis;
 
     /** @param skippedEnds is kept up to date; see {@link Committer.Confirmed} */
-    Reconciler(Source source, Draft draft, Manifest.Summary committed, Map<Long, Long> skippedEnds, Duration keep) {
+    Reconciler(Draft draft, Manifest.Summary committed, Map<Long, Long> skippedEnds, Duration keep) {
         this.skippedEnds = skippedEnds;
-        this.source = source;
+
         this.draft = draft;
         this.keep = keep;
         this.holes = new ArrayList<>(committed.holes());
@@ -63,48 +54,64 @@ final class Reconciler {
      * @return the logs whose new frames can be uploaded
      * @throws RefusedException a log has less than the archive, for no known reason
      */
-    List<LogFiles> reconcile(Source.Moment moment, Commits.@Nullable State head, List<String> problems)
+    List<SourceLog> reconcile(Source.Moment moment, Commits.@Nullable State head, List<String> problems)
             throws IOException {
-        draft.retain(moment.logs().stream().map(files -> files.spec().ref()).collect(Collectors.toSet()));
+        draft.retain(moment.logs().stream().map(log -> log.spec().ref()).collect(Collectors.toSet()));
         skippedEnds
                 .keySet()
                 .retainAll(draft.logs().stream().map(ArchivedLog::copy).collect(Collectors.toSet()));
         ageHoles(moment.millis());
-        List<LogFiles> usable = new ArrayList<>();
-        for (LogFiles files : moment.logs()) {
-            PartitionSpec spec = files.spec();
-            ArchivedLog log = draft.find(spec.ref());
-            boolean again = false;
-            if (log == null || log.incarnation() != spec.incarnation()) {
-                log = begin(spec);
+        List<SourceLog> usable = new ArrayList<>();
+        for (SourceLog local : moment.logs()) {
+            ArchivedLog log = draft.find(local.spec().ref());
+            if (log == null || log.incarnation() != local.spec().incarnation()) {
+                log = begin(local.spec());
             }
-            if (files.damaged() && (files.segments().isEmpty() || !matches(log, files))) {
-                problems.add("Partition " + spec.ref()
-                        + " is damaged. The archive keeps its earlier copy, which has the messages below offset "
-                        + log.endOffset() + ".");
-                continue;
-            }
-            if (!matches(log, files)) {
-                if (!source.wasRewritten(spec)) {
-                    throw new RefusedException(
-                            "Partition " + spec.ref()
-                                    + " lacks messages that the archive has, and no repair explains that: this is an older copy of the data directory.");
+            try {
+                if (reconcile(local, log, head == null ? null : head.manifest(), moment.millis(), problems)) {
+                    usable.add(local);
                 }
-                LOG.info("Partition {} was repaired, and is uploaded again", spec.ref());
-                log = begin(spec);
-                again = true;
+            } catch (Source.UnreadableException e) {
+                problems.add(keepsCopy(log, "cannot be compared with the archive: " + e.getMessage()));
             }
-            if (files.damaged()) {
-                problems.add("Partition " + spec.ref() + " is damaged, and is archived only below offset "
-                        + files.end().endOffset() + ".");
-            }
-            draft.markMatching(log);
-            if (files.firstOffset() > log.firstOffset()) {
-                dropDeleted(log, files, head == null || again ? null : head.manifest(), moment.millis());
-            }
-            usable.add(files);
         }
         return usable;
+    }
+
+    private boolean reconcile(
+            SourceLog local, ArchivedLog archived, @Nullable Manifest committed, long nowMillis, List<String> problems)
+            throws IOException {
+        String damage = local.damage();
+        boolean continues = local.isReadable() && local.continues(archived, draft.matches(archived));
+        if (damage != null && !continues) {
+            problems.add(keepsCopy(archived, damage));
+            return false;
+        }
+        ArchivedLog log = archived;
+        if (!continues) {
+            local.explainDifference(archived);
+            LOG.info("Partition {} no longer has the frames that were archived, and is uploaded again", log.ref());
+            log = begin(local.spec());
+        }
+        if (damage != null) {
+            problems.add("Partition " + log.ref() + " " + damage + ", and is archived only below offset "
+                    + local.endOffset() + ".");
+        }
+        draft.markMatching(log);
+        if (draft.wantsRenewal(log)) {
+            LOG.info("Partition {} is uploaded again, so that its older objects can expire", log.ref());
+            log = draft.renew(log, local.spec());
+        }
+        FrameChain start = local.start(log);
+        if (start.endOffset() > log.firstOffset()) {
+            dropDeleted(log, start, local.deletedOnRequest(), continues ? committed : null, nowMillis);
+        }
+        return true;
+    }
+
+    private static String keepsCopy(ArchivedLog log, String why) {
+        return "Partition " + log.ref() + " " + why
+                + ". The archive keeps its earlier copy, which has the messages below offset " + log.endOffset() + ".";
     }
 
     /** A long step between two moments may be a jump of the clock, so it counts only in part, and a step back not at all. The holes move with the rest. */
@@ -125,42 +132,14 @@ final class Reconciler {
         return log;
     }
 
-    /** Each header has the checksum of the one before it, so the last archived frame stands for all. */
-    private boolean matches(ArchivedLog log, LogFiles files) throws IOException {
-        if (draft.matches(log)) {
-            return true;
-        }
-        if (files.end().endOffset() < log.endOffset() || files.firstOffset() < log.firstOffset()) {
-            return false;
-        }
-        if (log.segments().isEmpty() || files.firstOffset() >= log.endOffset()) {
-            return true;
-        }
-        long segment = log.segments().getLast().baseOffset();
-        if (files.segments().stream().noneMatch(local -> local.baseOffset() == segment)) {
-            return false;
-        }
-        MemorySegment header = MemorySegment.ofArray(new byte[FrameHeader.HEADER_BYTES]);
-        try (StoreFile file = source.files().open(files.paths().log(segment), FileLayer.Mode.READ)) {
-            int unused = file.read(header, log.lastFramePosition());
-        } catch (NoSuchFileException e) {
-            throw new Source.MomentPassedException("A segment of partition " + log.ref() + " is gone.");
-        }
-        boolean same = FrameHeader.storedCrc(header, 0) == log.end().lastHeaderCrc();
-        if (!same && !source.stillHas(log.ref(), log.incarnation(), segment)) {
-            throw new Source.MomentPassedException("Partition " + log.ref() + " was purged.");
-        }
-        return same;
-    }
-
     /** @param committed null when nothing counts as a hole. What the draft has beyond it gets into no commit, and is a part of the hole */
-    private void dropDeleted(ArchivedLog log, LogFiles files, @Nullable Manifest committed, long nowMillis)
-            throws IOException {
-        long first = files.firstOffset();
-        boolean onRequest =
-                RemovalFile.read(source.files(), files.paths().removal(), log.incarnation()) == Gap.Reason.DELETION;
-        ArchivedLog archived = committed == null ? null : committed.log(files.spec());
-        long from = Math.max(log.firstOffset(), archived == null ? 0 : archived.endOffset());
+    private void dropDeleted(
+            ArchivedLog log, FrameChain start, boolean onRequest, @Nullable Manifest committed, long nowMillis) {
+        long first = start.endOffset();
+        ArchivedLog archived = committed == null ? null : committed.logs().get(log.ref());
+        long from = Math.max(
+                log.firstOffset(),
+                archived == null || archived.incarnation() != log.incarnation() ? 0 : archived.endOffset());
         if (first > from) {
             skippedEnds.put(log.copy(), first);
         }
@@ -170,6 +149,6 @@ final class Reconciler {
             holes.add(hole);
             holes.subList(0, Math.max(0, holes.size() - HOLES_MAX)).clear();
         }
-        draft.put(log.from(first == files.end().endOffset() ? files.end() : new FrameChain(first, 0, 0, 0), onRequest));
+        draft.put(log.from(start, onRequest));
     }
 }

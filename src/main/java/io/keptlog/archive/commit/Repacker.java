@@ -18,7 +18,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Uploads frames again, from the local disk and by partition: those in mixed objects, which would never expire while one partition needs them, and
+ * Uploads frames again, from the source and by partition: those in mixed objects, which would never expire while one partition needs them, and
  * those in objects that were found damaged. The old objects stay in the manifest until the new ones are there. For one thread.
  */
 final class Repacker {
@@ -89,7 +89,10 @@ final class Repacker {
             if (broken != null || due) {
                 try {
                     repack(log, broken);
-                } catch (ObjectBuilder.UnreadableException e) {
+                } catch (Source.UnreadableException | Source.OtherFramesException e) {
+                    if (e instanceof Source.OtherFramesException) {
+                        draft.requestRenewal(log);
+                    }
                     failures.put(
                             log.copy(),
                             new Failure(

@@ -27,7 +27,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The open store of a server. Its moments have only frames that are on stable storage, so a power failure never leaves the archive ahead of the log. */
-public final class ServerSource implements Source {
+public final class ServerSource implements FileSource {
     private static final Duration SYNC_WAIT = Duration.ofSeconds(30);
 
     private final DataDirectory data;
@@ -38,7 +38,9 @@ public final class ServerSource implements Source {
     private final InstantSource clock;
 
     /** Null while the feeds have to begin with a snapshot. */
-    private @Nullable Moment last;
+    private @Nullable Taken last;
+
+    private record Taken(long millis, long epoch, JournalCopy catalog, JournalCopy offsets, List<LogFiles> logs) {}
 
     public ServerSource(
             DataDirectory data,
@@ -71,7 +73,7 @@ public final class ServerSource implements Source {
             throw new IOException(
                     "Nothing is archived while the catalog is damaged, so that the archive keeps its intact copy.");
         }
-        Moment taken = catalog.whileUnchanged(this::take);
+        Taken taken = catalog.whileUnchanged(this::take);
         for (LogFiles files : taken.logs()) {
             PartitionLog log = open(files.spec().ref(), files.spec().incarnation());
             if (log != null && log.syncTarget().persistedEnd() < files.end().endOffset()) {
@@ -84,11 +86,12 @@ public final class ServerSource implements Source {
         for (LogFiles files : taken.logs()) {
             synced.add(synced(files, deadline, incomplete));
         }
-        return new Moment(taken.millis(), taken.epoch(), taken.catalog(), taken.offsets(), synced, incomplete);
+        return new Moment(
+                taken.millis(), taken.epoch(), taken.catalog(), taken.offsets(), FileLog.of(this, synced), incomplete);
     }
 
-    private Moment take(CatalogState state) {
-        Moment before = last;
+    private Taken take(CatalogState state) {
+        Taken before = last;
         if (before == null) {
             catalog.feed().restart();
             offsets.feed().restart();
@@ -98,14 +101,13 @@ public final class ServerSource implements Source {
         JournalChanges offsetChanges = offsets.feed().take();
         List<LogFiles> ends =
                 Source.partitions(state).stream().map(logs::appendedFiles).toList();
-        var taken = new Moment(
+        var taken = new Taken(
                 millis,
                 data.epoch(),
                 (before == null ? JournalCopy.EMPTY : before.catalog())
                         .plus(JournalCopy.of(catalog.feed().take())),
                 (before == null ? JournalCopy.EMPTY : before.offsets()).plus(JournalCopy.of(offsetChanges)),
-                ends,
-                List.of());
+                ends);
         last = taken;
         return taken;
     }

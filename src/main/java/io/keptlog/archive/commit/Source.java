@@ -1,35 +1,64 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.archive.commit;
 
+import io.keptlog.archive.format.ArchiveMarker;
+import io.keptlog.archive.format.ArchivedLog;
+import io.keptlog.archive.format.ArchivedLog.Extent;
 import io.keptlog.archive.format.JournalCopy;
+import io.keptlog.archive.format.LineageNote;
+import io.keptlog.archive.format.Piece;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogState;
-import io.keptlog.storage.file.FileLayer;
-import io.keptlog.storage.log.LogFiles;
+import java.io.Closeable;
 import java.io.IOException;
-import java.nio.file.Path;
+import java.lang.foreign.MemorySegment;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
-/** A data directory that is being archived. For one thread. */
+/** What is being archived: a data directory or a cluster. For one thread. */
 public interface Source {
-    FileLayer files();
+    /** Takes the right to continue this archive, which no other writer has until it is closed. */
+    Right openLineage(ArchiveMarker archive) throws IOException;
 
-    Path dataDir();
+    /** Throws if another writer of the same source has taken this one's place, and may have written what this one takes for foreign commits. */
+    default void requireTurn() throws IOException {}
 
     /**
-     * Takes the consumer offsets and claims, and then the end of every log, under one version of the catalog. So whatever was written before a
-     * job was acknowledged is in every moment that has the acknowledgement.
+     * Takes the consumer offsets and claims, and then the end of every log. So whatever was written before a job was acknowledged is in every moment
+     * that has the acknowledgement.
      *
      * @throws MomentPassedException try again
      */
     Moment capture() throws IOException;
 
+    /**
+     * Reads the first frames of an extent that is archived already, with the same bytes.
+     *
+     * @throws UnreadableException it may work later
+     * @throws OtherFramesException it never will
+     */
+    Piece read(ArchivedLog log, Extent wanted, Room room) throws IOException;
+
+    /** The bytes that {@link #read} has had to read so far besides those that it was asked for. */
+    default long extraBytesRead() {
+        return 0;
+    }
+
     /** Whether this segment should still be there, so that a failure to read it means damage. */
     boolean stillHas(PartitionRef ref, long incarnation, long segment) throws IOException;
 
-    /** Whether something explains that the partition no longer has the frames that were archived, such as a repair. */
-    boolean wasRewritten(PartitionSpec partition);
+    /** See {@link #openLineage}. */
+    record Right(LineageNote note, Closeable lock) {}
+
+    /** Memory for the frames of one piece. */
+    interface Room {
+        /** A piece has more only if its first frame is larger. */
+        int usualBytes();
+
+        /** Valid until the next call. */
+        MemorySegment take(int bytes);
+    }
 
     /**
      * @param millis Unix time
@@ -41,13 +70,41 @@ public interface Source {
             long epoch,
             JournalCopy catalog,
             JournalCopy offsets,
-            List<LogFiles> logs,
+            List<SourceLog> logs,
             List<String> incomplete) {}
 
-    /** Files were deleted or replaced under the reader. A new moment does not have them. */
+    /** Messages were deleted or replaced under the reader. A new moment does not have them. */
     final class MomentPassedException extends IOException {
         public MomentPassedException(String what) {
             super(what);
+        }
+    }
+
+    /** Frames that should be there cannot be read. The message is a part of a sentence. */
+    final class UnreadableException extends IOException {
+        private final long segment;
+
+        UnreadableException(long segment, String what, @Nullable Throwable cause) {
+            super(what, cause);
+            this.segment = segment;
+        }
+
+        UnreadableException(long segment, long position, String why, @Nullable Throwable cause) {
+            this(
+                    segment,
+                    "the segment at offset " + segment + " cannot be read at byte " + position + " (" + why + ")",
+                    cause);
+        }
+
+        long segment() {
+            return segment;
+        }
+    }
+
+    /** The source has the messages, but not in the frames that the archive has. */
+    final class OtherFramesException extends IOException {
+        OtherFramesException(long segment) {
+            super("the segment at offset " + segment + " is stored in other frames now");
         }
     }
 

@@ -6,14 +6,7 @@ import io.keptlog.archive.format.ArchivedLog.Extent;
 import io.keptlog.archive.format.ArchivedLog.Pack;
 import io.keptlog.archive.format.DataObject;
 import io.keptlog.domain.PartitionRef;
-import io.keptlog.storage.file.FileLayer;
-import io.keptlog.storage.file.FileLayer.StoreFile;
-import io.keptlog.storage.log.LogFiles;
-import io.keptlog.storage.log.format.SegmentHeader;
 import java.io.IOException;
-import java.lang.foreign.MemorySegment;
-import java.nio.file.NoSuchFileException;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -25,7 +18,7 @@ import java.util.stream.Stream;
  * written. A partition with much to upload gets packs at once, which spares it the repacking. For one thread.
  */
 final class Uploader {
-    private final Source source;
+
     private final Draft draft;
     private final ObjectBuilder builder;
     private final long packMinBytes;
@@ -35,81 +28,62 @@ final class Uploader {
 
     private final List<Extent> extents = new ArrayList<>();
 
-    Uploader(Source source, Draft draft, ObjectBuilder builder, long packMinBytes) {
-        this.source = source;
+    Uploader(Draft draft, ObjectBuilder builder, long packMinBytes) {
+
         this.draft = draft;
         this.builder = builder;
         this.packMinBytes = packMinBytes;
     }
 
     /** @param incomplete gets a sentence for each log that cannot be read to its end */
-    void upload(List<LogFiles> logs, long nowMillis, List<String> incomplete) throws IOException {
+    void upload(List<SourceLog> logs, long nowMillis, List<String> incomplete) throws IOException {
         builder.clear();
         staged.clear();
         extents.clear();
-        List<LogFiles> large = new ArrayList<>();
-        for (LogFiles files : logs) {
-            if (draft.get(files.spec().ref()).missingOf(files).stream()
-                            .mapToLong(Extent::sizeBytes)
-                            .sum()
-                    >= packMinBytes) {
-                large.add(files);
+        List<SourceLog> large = new ArrayList<>();
+        for (SourceLog from : logs) {
+            if (from.missingBytes(draft.get(from.spec().ref())) >= packMinBytes) {
+                large.add(from);
             } else {
-                add(files, false, nowMillis, incomplete);
+                add(from, false, nowMillis, incomplete);
             }
         }
         flush(false, nowMillis);
-        for (LogFiles files : large) {
-            add(files, true, nowMillis, incomplete);
+        for (SourceLog from : large) {
+            add(from, true, nowMillis, incomplete);
             flush(true, nowMillis);
         }
     }
 
-    private void add(LogFiles files, boolean alone, long nowMillis, List<String> incomplete) throws IOException {
-        ArchivedLog log = draft.get(files.spec().ref());
+    private void add(SourceLog from, boolean alone, long nowMillis, List<String> incomplete) throws IOException {
+        ArchivedLog log = draft.get(from.spec().ref());
         try {
-            for (Extent extent : log.missingOf(files)) {
-                for (long at = extent.from(); at < extent.to(); ) {
-                    ObjectBuilder.Added added = builder.add(
-                            log,
-                            new Extent(extent.segment(), at, extent.to()),
-                            log.segments().isEmpty() ? null : log.end());
-                    log = grown(log, added, files);
-                    staged.put(log.ref(), log);
-                    Draft.join(extents, added.extent());
-                    at = added.extent().to();
-                    if (builder.isFull()) {
-                        flush(alone, nowMillis);
-                        log = draft.get(log.ref());
-                    }
+            for (var added = builder.addNext(log, from); added != null; added = builder.addNext(log, from)) {
+                log = grown(log, added, from);
+                staged.put(log.ref(), log);
+                Draft.join(extents, added.extent());
+                if (builder.isFull()) {
+                    flush(alone, nowMillis);
+                    log = draft.get(log.ref());
                 }
             }
-        } catch (ObjectBuilder.UnreadableException e) {
+        } catch (Source.UnreadableException e) {
             incomplete.add("Partition " + log.ref() + " is archived only below offset " + log.endOffset() + ": "
                     + e.getMessage() + ".");
         }
     }
 
-    private ArchivedLog grown(ArchivedLog log, ObjectBuilder.Added added, LogFiles files) throws IOException {
-        long base = added.extent().segment();
+    private static ArchivedLog grown(ArchivedLog log, ObjectBuilder.Added added, SourceLog from) throws IOException {
+        Extent extent = added.extent();
         List<ArchivedLog.Segment> segments = new ArrayList<>(log.segments());
-        boolean known = !segments.isEmpty() && segments.getLast().baseOffset() == base;
-        long createdMicros = known
-                ? segments.removeLast().createdMicros()
-                : createdMicros(files.paths().log(base));
-        segments.add(new ArchivedLog.Segment(base, createdMicros, added.extent().to()));
+        ArchivedLog.Segment known = !segments.isEmpty() && segments.getLast().baseOffset() == extent.segment()
+                ? segments.removeLast()
+                : null;
+        segments.add(
+                known != null && known.previous() != null
+                        ? known.upTo(extent.to())
+                        : from.segment(extent.segment(), extent.to()));
         return log.withSegments(segments, added.end(), added.lastFramePosition());
-    }
-
-    /** 0 when the header is damaged or gone; the frames are worth having without it. */
-    private long createdMicros(Path segment) throws IOException {
-        MemorySegment block = MemorySegment.ofArray(new byte[SegmentHeader.BYTES]);
-        try (StoreFile file = source.files().open(segment, FileLayer.Mode.READ)) {
-            SegmentHeader header = SegmentHeader.read(block.asSlice(0, file.read(block, 0)));
-            return header == null ? 0 : header.createdMicros();
-        } catch (NoSuchFileException e) {
-            return 0;
-        }
     }
 
     private void flush(boolean alone, long nowMillis) throws IOException {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.archive.format;
 
+import com.fasterxml.jackson.annotation.JsonCreator;
 import com.google.common.collect.Range;
 import com.google.common.collect.RangeSet;
 import com.google.common.collect.TreeRangeSet;
@@ -12,6 +13,7 @@ import io.keptlog.storage.log.format.SegmentHeader;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -38,8 +40,25 @@ public record ArchivedLog(
         List<Pack> packs,
         @Nullable Mixed mixed) {
 
-    /** @param endPosition byte after its last archived frame */
-    public record Segment(long baseOffset, long createdMicros, long endPosition) {
+    /**
+     * @param endPosition byte after its last archived frame
+     * @param previous as in the header of its first frame. A cluster needs it to produce the same bytes again. Null if an earlier version wrote it
+     */
+    public record Segment(long baseOffset, long createdMicros, long endPosition, @Nullable Integer previous) {
+        @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
+        static Segment read(Map<String, Long> json) {
+            Long previous = json.get("previous");
+            return new Segment(
+                    Objects.requireNonNull(json.get("base_offset")),
+                    Objects.requireNonNull(json.get("created_micros")),
+                    Objects.requireNonNull(json.get("end_position")),
+                    previous == null ? null : previous.intValue());
+        }
+
+        public Segment upTo(long position) {
+            return new Segment(baseOffset, createdMicros, position, previous);
+        }
+
         public Segment {
             if (baseOffset < 0
                     || endPosition <= SegmentHeader.FIRST_FRAME_POSITION

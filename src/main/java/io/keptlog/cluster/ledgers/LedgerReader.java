@@ -223,6 +223,23 @@ final class LedgerReader implements AutoCloseable {
         }
     }
 
+    /** Whole frames, beginning with the one that holds the offset, until they have so many bytes. */
+    List<StoredFrame> frames(long fromOffset, long endOffset, long bytes, Deadline deadline) {
+        var found = new ArrayList<StoredFrame>();
+        var left = new AtomicLong(bytes);
+        ToLongFunction<StoredFrame> take = frame -> {
+            found.add(frame);
+            return Math.max(0, Math.ceilDiv(left.addAndGet(-frame.lengthBytes()), frame.lengthBytes()));
+        };
+        for (long next = fromOffset;
+                next < endOffset && left.get() > 0;
+                next = found.getLast().endOffset()) {
+            StoredFrame near = recent.find(next);
+            long unused = near == null ? scan(next, endOffset, deadline, take) : take.applyAsLong(near);
+        }
+        return found;
+    }
+
     /** Passes on every confirmed frame between two offsets, in order. */
     void replay(long fromOffset, long endOffset, Deadline deadline, Consumer<StoredFrame> each) {
         long next = fromOffset;

@@ -11,6 +11,7 @@ import io.keptlog.domain.Durability.Evidence;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.storage.ArchivedCluster;
 import io.keptlog.storage.ClaimLog;
 import io.keptlog.storage.ClaimRecord;
 import io.keptlog.storage.ClaimRecords;
@@ -67,6 +68,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     // Guarded by the lock.
     private final Map<ConsumerKey, ConsumerOffset> offsets = new HashMap<>();
     private final Map<ConsumerKey, ClaimRecords> claims = new HashMap<>();
+    private final OffsetFeed feed = new OffsetFeed(offsets, claims);
     /** The number of each consumer's last change, until it is confirmed. */
     private final Map<ConsumerKey, Long> unconfirmed = new HashMap<>();
 
@@ -298,6 +300,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
             long number = append(OffsetEntry.store(nameStored ? consumer.named(null) : consumer, offset));
             offsets.put(consumer, now);
             claims.remove(consumer);
+            feed.replaced(consumer);
             unconfirmed.put(consumer, number);
             return number;
         });
@@ -318,9 +321,28 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
             long number = append(OffsetEntry.delete(consumer));
             offsets.remove(consumer);
             claims.remove(consumer);
+            feed.replaced(consumer);
             unconfirmed.put(consumer, number);
             return number;
         });
+    }
+
+    /**
+     * What has changed since the mark, confirmed or not: the results of a job were confirmed before its acknowledgement was sent.
+     *
+     * @param room see {@link OffsetFeed#take}
+     * @return null while the offsets have to be opened again, or wait for a new ledger
+     */
+    public ArchivedCluster.@Nullable OffsetChanges changesSince(
+            ArchivedCluster.OffsetsKnown known, AtomicLong room, Deadline deadline) {
+        if (!deadline.tryLock(lock)) {
+            return null;
+        }
+        try {
+            return broken ? null : feed.take(known.ref(), known.mark(), room);
+        } finally {
+            lock.unlock();
+        }
     }
 
     public ClaimLog claims(int groupId) {
@@ -357,6 +379,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
             for (ClaimRecord record : records) {
                 unconfirmed.put(group, append(OffsetEntry.claims(group, record)));
                 OffsetEntry.applyClaims(group, record, offsets, claims);
+                feed.claimed(group);
             }
             return OptionalLong.of(newest);
         });

@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ledgers;
 
+import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability.AtRisk;
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.storage.ArchivedCluster;
 import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.SyncTarget;
+import java.util.List;
 import java.util.NavigableMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -16,6 +20,8 @@ import org.slf4j.LoggerFactory;
 /** The log of a partition on its owner. Reads are the same whether or not the owner can also write. Everything visible is persisted. */
 public abstract class OwnedLog implements PartitionLog, LedgerSyncTarget, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(OwnedLog.class);
+
+    private static final int FRAMES_BYTES = 1 << 20;
 
     final LedgerReader reader;
     private final PartitionSpec spec;
@@ -52,8 +58,9 @@ public abstract class OwnedLog implements PartitionLog, LedgerSyncTarget, AutoCl
     }
 
     void trimmed(long newFirstOffset, Gap.Reason reason) {
-        firstOffset = newFirstOffset;
+        // Whoever sees the new offset must see its reason.
         trimReason = reason;
+        firstOffset = newFirstOffset;
         savedBeforeFirst = savedBefore(newFirstOffset);
     }
 
@@ -83,6 +90,26 @@ public abstract class OwnedLog implements PartitionLog, LedgerSyncTarget, AutoCl
     @Override
     public long offsetAt(long timestampMicros, Visibility visibility) {
         return reader.offsetAt(timestampMicros, firstOffset, persistedEnd());
+    }
+
+    /** Never waits. */
+    public ArchivedCluster.Tail tail() {
+        LogStatus now = status();
+        return new ArchivedCluster.Tail(
+                spec.ref(), spec.incarnation(), now.firstOffset(), trimReason, now.endOffset(), epoch, now.sizeBytes());
+    }
+
+    /** See {@link ArchivedCluster#frames}. */
+    public List<ArchivedCluster.Frame> frames(long fromOffset, long endOffset, Deadline deadline) {
+        if (fromOffset < firstOffset) {
+            return List.of();
+        }
+        return reader.frames(fromOffset, endOffset, FRAMES_BYTES, deadline).stream()
+                .map(frame -> new ArchivedCluster.Frame(
+                        frame.header(),
+                        frame.bytes().asSlice(0, frame.header().frameLength()),
+                        frame.place().entryId() == 0))
+                .toList();
     }
 
     /** Call this every so often: the share of each partition shrinks when more are opened. */

@@ -19,7 +19,9 @@ public final class OwnedPartition {
     /** Maintenance may wait for bookies; only one runs at a time. */
     final AtomicBoolean maintaining = new AtomicBoolean();
 
-    private @Nullable OffsetLedger offsets;
+    /** Changed under this object's monitor. */
+    private volatile @Nullable OffsetLedger offsets;
+
     private boolean closed;
 
     public OwnedPartition(OwnedLog log, Supplier<OffsetLedger> openOffsets) {
@@ -56,6 +58,12 @@ public final class OwnedPartition {
         if (offsets == null) {
             offsets = openOffsets.get();
         }
+        return offsets;
+    }
+
+    /** Null unless they are open. Never waits. */
+    @Nullable
+    OffsetLedger offsetsIfOpen() {
         return offsets;
     }
 

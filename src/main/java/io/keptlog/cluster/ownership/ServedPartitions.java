@@ -2,6 +2,7 @@
 package io.keptlog.cluster.ownership;
 
 import io.keptlog.cluster.ledgers.OffsetLedger;
+import io.keptlog.cluster.ledgers.OwnedLog;
 import io.keptlog.cluster.metadata.ClusterCatalog;
 import io.keptlog.cluster.peer.LocalPartitions;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
@@ -50,7 +51,7 @@ public final class ServedPartitions implements LocalPartitions {
     }
 
     @Override
-    public PartitionLog readableLog(PartitionRef ref, long incarnation) {
+    public OwnedLog readableLog(PartitionRef ref, long incarnation) {
         return ownership.acquireForRead(spec(ref, incarnation)).log();
     }
 

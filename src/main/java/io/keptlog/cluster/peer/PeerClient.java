@@ -123,7 +123,7 @@ public final class PeerClient implements AutoCloseable {
         return call(address, method, request, deadline, true);
     }
 
-    private <Q, A> A ask(String address, MethodDescriptor<Q, A> method, Q request, Deadline deadline) {
+    <Q, A> A ask(String address, MethodDescriptor<Q, A> method, Q request, Deadline deadline) {
         return call(address, method, request, deadline, false);
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.peer;
 
+import com.google.common.collect.Lists;
 import io.grpc.Grpc;
 import io.grpc.HandlerRegistry;
 import io.grpc.Metadata;
@@ -23,6 +24,7 @@ import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
@@ -49,7 +51,7 @@ public final class PeerServer implements AutoCloseable {
             Thread.ofVirtual().name("peer-", 0).factory());
     private final EventLoopGroup eventLoops = new MultiThreadIoEventLoopGroup(NioIoHandler.newFactory());
     private final Server server;
-    private volatile @Nullable ServerServiceDefinition service;
+    private volatile List<ServerServiceDefinition> services = List.of();
 
     /**
      * Listens, but refuses all requests until {@link #start}.
@@ -71,8 +73,11 @@ public final class PeerServer implements AutoCloseable {
                     @Override
                     public @Nullable ServerMethodDefinition<?, ?> lookupMethod(
                             String method, @Nullable String authority) {
-                        ServerServiceDefinition started = service;
-                        return started == null ? null : started.getMethod(method);
+                        return services.stream()
+                                .map(service -> service.getMethod(method))
+                                .filter(Objects::nonNull)
+                                .findFirst()
+                                .orElse(null);
                     }
                 })
                 .build()
@@ -83,8 +88,8 @@ public final class PeerServer implements AutoCloseable {
         return server.getPort();
     }
 
-    public void start(PeerService answers) {
-        service = answers.bindService();
+    public void start(PeerService answers, ServerServiceDefinition... others) {
+        services = Lists.asList(answers.bindService(), others);
     }
 
     /** Limits the connections that have not proven anything: a new one replaces the oldest, because a broker proves itself at once. */

@@ -37,6 +37,7 @@ import io.keptlog.storage.PartitionLog.Appended;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -58,11 +59,16 @@ public final class PeerService extends PeerGrpc.PeerImplBase {
     }
 
     private <A> void answer(StreamObserver<A> reply, Supplier<A> work) {
+        answer(reply, work, partitions::current);
+    }
+
+    /** @param refusal what to tell the caller of a refusal */
+    static <A> void answer(StreamObserver<A> reply, Supplier<A> work, UnaryOperator<KeptlogException> refusal) {
         A answer;
         try {
             answer = work.get();
         } catch (KeptlogException e) {
-            reply.onError(PeerCodec.refusal(partitions.current(e)));
+            reply.onError(PeerCodec.refusal(refusal.apply(e)));
             return;
         } catch (RuntimeException e) {
             LOG.error("A request of another broker failed.", e);
@@ -74,7 +80,7 @@ public final class PeerService extends PeerGrpc.PeerImplBase {
         reply.onCompleted();
     }
 
-    private static Deadline deadline() {
+    static Deadline deadline() {
         io.grpc.Deadline ofCall = Context.current().getDeadline();
         long left = ofCall == null ? 0 : ofCall.timeRemaining(TimeUnit.NANOSECONDS) - RETURN_NANOS;
         return Deadline.inNanos(Math.max(TimeUnit.MILLISECONDS.toNanos(1), left));

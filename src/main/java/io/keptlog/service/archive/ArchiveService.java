@@ -21,17 +21,22 @@ public final class ArchiveService {
 
     private static final String HEADER = "Keptlog-Durability";
 
-    private final @Nullable Archive archive;
+    private final @Nullable Archive maybe;
     private final Duration timeout;
 
     /** @param timeout how long a write waits for the archive */
     public ArchiveService(@Nullable Archive archive, Duration timeout) {
-        this.archive = archive;
+        this.maybe = archive;
         this.timeout = timeout;
+    }
+
+    private @Nullable Archive archive() {
+        return maybe != null && maybe.exists() ? maybe : null;
     }
 
     /** Call before anything is stored. */
     public void require() {
+        Archive archive = archive();
         if (archive == null) {
             throw new KeptlogException(
                     ErrorCode.BAD_REQUEST,
@@ -42,11 +47,13 @@ public final class ArchiveService {
 
     /** Null without an archive. */
     public @Nullable Long archivedEnd(PartitionRef ref, long incarnation) {
+        Archive archive = archive();
         return archive == null ? null : archive.archivedEnd(ref, incarnation);
     }
 
     /** Waits until persisted messages are in the archive as well; returns whether all are. */
     public boolean await(List<ProduceService.Receipt> receipts) {
+        Archive archive = archive();
         var deadline = Deadline.in(timeout);
         return archive != null
                 && receipts.stream()
@@ -56,6 +63,7 @@ public final class ArchiveService {
 
     /** The same for everything before a flush. */
     public boolean await(ProduceService.Flushed flushed) {
+        Archive archive = archive();
         PartitionSpec partition = flushed.partition();
         return archive != null
                 && archive.await(
@@ -76,20 +84,24 @@ public final class ArchiveService {
 
     /** Null without an archive. */
     public @Nullable ArchiveStatus status() {
+        Archive archive = archive();
         return archive == null ? null : archive.status();
     }
 
     public AtRisk behind(PartitionLog log) {
+        Archive archive = archive();
         return archive == null ? AtRisk.NOTHING : archive.behind(log);
     }
 
     /** False without an archive. */
     public boolean isDiskNearlyFull() {
+        Archive archive = archive();
         return archive != null && archive.isDiskNearlyFull();
     }
 
     /** Retention may delete the messages before this offset. */
     public long deletableEnd(PartitionSpec partition) {
+        Archive archive = archive();
         return archive == null ? Long.MAX_VALUE : archive.deletableEnd(partition);
     }
 }

@@ -39,6 +39,7 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Explains what each kind of failure would do to a topic's messages right now. */
@@ -150,8 +151,10 @@ public final class ExplainService {
         Durability durability = entry.options().durability();
         var found = new ArrayList<>(problems.problemsOf(entry));
         List<Failure> failures = replication.isPresent()
-                ? clusterFailures(replication.get(), entry, stored, all, found::add)
-                : singleNodeFailures(durability, unsynced, all, disk.last(), deviceLoss(second, unarchived, all));
+                ? withArchive(
+                        clusterFailures(replication.get(), entry, stored, all, found::add), second, unarchived, all)
+                : singleNodeFailures(
+                        durability, unsynced, all, disk.last(), totalLoss("device_loss", second, unarchived, all));
         return new Explanation(
                 durability,
                 entry.options().consumerOffsetDurability(),
@@ -203,14 +206,23 @@ public final class ExplainService {
                 deviceLoss);
     }
 
-    private static Failure deviceLoss(@Nullable ArchiveStatus archive, AtRisk unarchived, AtRisk all) {
+    private static List<Failure> withArchive(
+            List<Failure> failures, @Nullable ArchiveStatus archive, AtRisk unarchived, AtRisk all) {
+        return archive == null
+                ? failures
+                : Stream.concat(failures.stream(), Stream.of(totalLoss("cluster_loss", archive, unarchived, all)))
+                        .toList();
+    }
+
+    /** A failure that leaves nothing but the archive. */
+    private static Failure totalLoss(String name, @Nullable ArchiveStatus archive, AtRisk unarchived, AtRisk all) {
         boolean protects = archive != null && archive.protects();
         // An archive that cannot be read may well have earlier commits, and a damaged one has all but a part.
         boolean unknown = archive != null
                 && !archive.sameDevice()
                 && (archive.state() == ArchiveStatus.State.FAILING || archive.state() == ArchiveStatus.State.RUNNING);
         return new Failure(
-                "device_loss",
+                name,
                 protects ? Verdict.MAY_BE_LOST : unknown ? Verdict.UNKNOWN : Verdict.LOST,
                 protects ? unarchived : all);
     }

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive;
+
+import io.keptlog.archive.format.ArchiveMarker;
+import io.keptlog.archive.store.ArchiveUrl;
+import io.keptlog.archive.store.ObjectStore;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PeriodicTask;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** Finds out which archive a broker's URL names, and whether the broker can reach it. It has a thread of its own, because a store may take long to fail. */
+final class ArchiveProbe implements AutoCloseable {
+    private static final Duration EVERY = Duration.ofSeconds(2);
+
+    private final ArchiveUrl url;
+    private final BooleanSupplier inDoubt;
+    private final PeriodicTask task = new PeriodicTask("archive-probe", EVERY, this::probe);
+    private volatile Result last = new Result("", null, false);
+
+    /**
+     * @param archiveId empty before the archive has been read
+     * @param failure of the last attempt
+     * @param fresh whether that was made while there was doubt, and so is seconds old
+     */
+    record Result(String archiveId, @Nullable String failure, boolean fresh) {
+        boolean reaches() {
+            return !archiveId.isEmpty() && failure == null;
+        }
+    }
+
+    /** @param inDoubt whether the cluster's commits fail. Otherwise a store that was reached once gets no more requests */
+    ArchiveProbe(ArchiveUrl url, BooleanSupplier inDoubt) {
+        this.url = url;
+        this.inDoubt = inDoubt;
+    }
+
+    void start() {
+        task.start(Duration.ZERO);
+    }
+
+    Result last() {
+        return last;
+    }
+
+    private void probe() {
+        boolean doubt = inDoubt.getAsBoolean();
+        if (last.reaches() && !doubt) {
+            last = new Result(last.archiveId, null, false);
+            return;
+        }
+        try (ObjectStore store = url.open()) {
+            last = new Result(ArchiveMarker.read(store).id(), null, doubt);
+        } catch (IOException | KeptlogException e) {
+            last = new Result(last.archiveId, String.valueOf(e.getMessage()), doubt);
+        }
+    }
+
+    @Override
+    public void close() {
+        boolean unused = task.end(Duration.ZERO);
+    }
+}

@@ -1,0 +1,339 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive;
+
+import io.keptlog.archive.ArchiverCalls.End;
+import io.keptlog.archive.ArchiverCalls.News;
+import io.keptlog.archive.ArchiverCalls.Poll;
+import io.keptlog.archive.ArchiverCalls.Request;
+import io.keptlog.archive.ArchiverCalls.Wait;
+import io.keptlog.archive.ArchiverCalls.Waited;
+import io.keptlog.domain.ArchiveStatus;
+import io.keptlog.domain.ArchiveStatus.State;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability.AtRisk;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.PeriodicTask;
+import io.keptlog.storage.Archive;
+import io.keptlog.storage.ArchivedCluster;
+import io.keptlog.storage.ArchivedCluster.Choice;
+import io.keptlog.storage.ArchivedCluster.Election;
+import io.keptlog.storage.Format;
+import io.keptlog.storage.PartitionLog;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import tools.jackson.databind.json.JsonMapper;
+
+/**
+ * A cluster's archive on one broker. Twice a second, the broker takes part in the election, and asks the one that archives how far it is. So every broker
+ * gives receipts and holds retention back, also one whose own settings name no archive, or another one. Thread-safe.
+ */
+public final class BrokerArchive implements RunningArchive {
+    private static final Logger LOG = LoggerFactory.getLogger(BrokerArchive.class);
+    private static final JsonMapper JSON = JsonMapper.shared();
+
+    private static final Duration ROUND_EVERY = Duration.ofMillis(500);
+
+    /** A write that waits longer asks again, perhaps another broker. */
+    private static final Duration CALL_WAIT = Duration.ofSeconds(2);
+
+    private static final Duration ASK_AGAIN_AFTER = Duration.ofMillis(100);
+
+    /** A change of the archiving broker normally takes less. */
+    private static final Duration SILENCE_MAX = Duration.ofSeconds(30);
+
+    private final @Nullable ArchiveSettings settings;
+    private final ArchivedCluster cluster;
+    private final InstantSource clock;
+    private final Consumer<Archive> found;
+    private final ClusterBacklog backlog;
+    private final @Nullable ArchiveProbe probe;
+    private final PeriodicTask task = new PeriodicTask("archive-election", ROUND_EVERY, this::round);
+    private final CountDownLatch waitsEnded = new CountDownLatch(1);
+    private final Map<PartitionRef, End> ends = new ConcurrentHashMap<>();
+
+    private volatile @Nullable Choice chosen;
+    private volatile @Nullable ArchiveTurn turn;
+    private volatile @Nullable News news;
+    private volatile ArchiverCalls.Share share = ArchiverCalls.Share.NOTHING;
+
+    /** When the last news, or the start, is too long ago. */
+    private volatile Deadline silence = Deadline.in(SILENCE_MAX);
+
+    /**
+     * @param settings null if this broker has no {@code keptlog.archive.url}
+     * @param found runs, perhaps repeatedly, when the cluster turns out to have an archive
+     */
+    public BrokerArchive(
+            @Nullable ArchiveSettings settings, ArchivedCluster cluster, InstantSource clock, Consumer<Archive> found) {
+        this.settings = settings;
+        this.cluster = cluster;
+        this.clock = clock;
+        this.found = found;
+        this.backlog = new ClusterBacklog(cluster, clock);
+        this.probe =
+                settings == null ? null : new ArchiveProbe(settings.url(), () -> status().state() == State.FAILING);
+        // Retention must not begin before this is known.
+        this.chosen = cluster.elect(settings == null ? null : "", false).chosen();
+    }
+
+    @Override
+    public void start() {
+        cluster.serve(this::answer);
+        if (probe != null) {
+            probe.start();
+        }
+        task.start(Duration.ZERO);
+    }
+
+    private void round() {
+        try {
+            elect(cluster.isServing());
+            if (exists()) {
+                found.accept(this);
+                poll();
+            }
+        } catch (KeptlogException e) {
+            LOG.debug("no news of the archive: {}", e.reason());
+        }
+    }
+
+    private void elect(boolean willing) {
+        ArchiveProbe.Result own = probe == null ? null : probe.last();
+        Choice before = chosen;
+        Election election = cluster.elect(
+                own == null ? null : own.archiveId(), willing && own != null && own.reaches() && isUpgraded());
+        chosen = election.chosen();
+        if (!archiveId(before).equals(archiveId(election.chosen()))) {
+            news = null;
+            ends.clear();
+            silence = Deadline.in(SILENCE_MAX);
+        }
+        ArchiveTurn current = turn;
+        if (current != null && !current.id().equals(election.turn())) {
+            abandon(current, "its session with the metadata store has ended");
+        } else if (current != null && current.anotherReachesStore() && own != null && own.fresh() && !own.reaches()) {
+            abandon(current, "it cannot reach the archive, and another broker can");
+            cluster.endTurn();
+            return;
+        }
+        if (turn == null && election.turn() != null) {
+            LOG.info("This broker archives for the cluster.");
+            var begun = new ArchiveTurn(election.turn(), Objects.requireNonNull(settings), cluster, backlog, clock);
+            turn = begun;
+            begun.archiver().start();
+        }
+    }
+
+    private static String archiveId(@Nullable Choice choice) {
+        return choice == null ? "" : choice.archiveId();
+    }
+
+    /** Earlier versions neither tell the ends of their partitions, nor let retention wait. */
+    private boolean isUpgraded() {
+        return cluster.catalog().uses(Format.JOBS);
+    }
+
+    private void abandon(ArchiveTurn ended, String why) {
+        LOG.warn("This broker no longer archives, because {}.", why);
+        turn = null;
+        ended.archiver().abandon();
+    }
+
+    private void poll() {
+        News last = news;
+        share = backlog.count(
+                tail -> end(tail.ref(), tail.incarnation()),
+                last == null ? null : last.status().lastCommit());
+        boolean reaches = probe != null
+                && probe.last().fresh()
+                && probe.last().reaches()
+                && cluster.isServing()
+                && !hasOtherArchive();
+        var poll = new Poll(
+                cluster.broker(), last == null ? "" : last.turn(), last == null ? 0 : last.version(), share, reaches);
+        News now = ask(new Request(poll, null), Deadline.in(CALL_WAIT), News.class);
+        now.ends().forEach(end -> ends.put(end.ref(), end));
+        if (now.all()) {
+            ends.keySet().retainAll(now.ends().stream().map(End::ref).collect(Collectors.toSet()));
+        }
+        news = now;
+        silence = Deadline.in(SILENCE_MAX);
+    }
+
+    private <T> T ask(Request request, Deadline deadline, Class<T> answer) {
+        return JSON.readValue(cluster.askArchiver(JSON.writeValueAsBytes(request), deadline), answer);
+    }
+
+    private byte[] answer(byte[] json, Deadline deadline) {
+        ArchiveTurn current = turn;
+        if (current == null) {
+            throw KeptlogException.retryable(ErrorCode.NOT_PRIMARY, "This broker does not archive.", 1);
+        }
+        Request request = JSON.readValue(json, Request.class);
+        return JSON.writeValueAsBytes(
+                request.poll() != null
+                        ? current.answer(request.poll())
+                        : current.answer(Objects.requireNonNull(request.write()), deadline));
+    }
+
+    @Override
+    public boolean exists() {
+        return settings != null || chosen != null;
+    }
+
+    private @Nullable Long end(PartitionRef ref, long incarnation) {
+        End end = ends.get(ref);
+        return end == null || end.incarnation() != incarnation ? null : end.offset();
+    }
+
+    @Override
+    public long archivedEnd(PartitionRef ref, long incarnation) {
+        return Objects.requireNonNullElse(end(ref, incarnation), 0L);
+    }
+
+    @Override
+    public boolean await(PartitionRef ref, long incarnation, long fromOffset, long endOffset, Deadline deadline) {
+        var request = new Request(null, new Wait(ref, incarnation, fromOffset, endOffset));
+        do {
+            try {
+                Waited waited = ask(
+                        request,
+                        Deadline.inNanos(Math.min(CALL_WAIT.toNanos(), deadline.remainingNanos())),
+                        Waited.class);
+                if (waited.settled()) {
+                    ends.computeIfPresent(
+                            ref,
+                            (same, known) -> known.incarnation() == incarnation
+                                            && known.offset() < waited.end().offset()
+                                    ? waited.end()
+                                    : known);
+                    if (waited.archived()) {
+                        ends.putIfAbsent(ref, waited.end());
+                    }
+                    return waited.archived();
+                }
+            } catch (KeptlogException e) {
+                LOG.debug("a write asks again for the archive: {}", e.reason());
+            }
+        } while (!Deadline.in(ASK_AGAIN_AFTER).await(waitsEnded) && !deadline.passed());
+        return false;
+    }
+
+    @Override
+    public AtRisk behind(PartitionLog log) {
+        return backlog.of(log, archivedEnd(log.spec().ref(), log.spec().incarnation()));
+    }
+
+    @Override
+    public long deletableEnd(PartitionSpec partition) {
+        return status().state() == State.REFUSED || isDiskNearlyFull()
+                ? Long.MAX_VALUE
+                : archivedEnd(partition.ref(), partition.incarnation());
+    }
+
+    @Override
+    public boolean isDiskNearlyFull() {
+        return backlog.isDiskNearlyFull();
+    }
+
+    private boolean hasOtherArchive() {
+        String own = probe == null ? "" : probe.last().archiveId();
+        return !own.isEmpty() && !archiveId(chosen).isEmpty() && !own.equals(archiveId(chosen));
+    }
+
+    /** That of the broker that archives, with what is wrong on this one. */
+    @Override
+    public ArchiveStatus status() {
+        News last = news;
+        ArchiveStatus told = last == null
+                ? new ArchiveStatus(State.STARTING, share.behind(), null, null, false, false, 0, 0, List.of())
+                : last.status();
+        List<String> problems = new ArrayList<>();
+        String unreachable = probe == null ? null : probe.last().failure();
+        boolean nobody = isUpgraded() && (silence.passed() || (last == null && unreachable != null));
+        if (!isUpgraded()) {
+            problems.add("Archiving begins when all brokers are upgraded.");
+        } else if (nobody) {
+            problems.add("No broker archives, or this one cannot reach it.");
+        }
+        problems.addAll(told.problems());
+        if (unreachable != null && !problems.contains(unreachable)) {
+            problems.add("Broker " + cluster.broker() + " cannot read its archive. " + unreachable);
+        }
+        problems.addAll(otherSettings(last));
+        return new ArchiveStatus(
+                nobody ? State.FAILING : told.state(),
+                nobody ? share.behind() : told.behind(),
+                told.lastCommit(),
+                told.lastVerified(),
+                told.sameDevice(),
+                told.singleWriter(),
+                told.damagedObjects(),
+                told.holes(),
+                problems);
+    }
+
+    private List<String> otherSettings(@Nullable News last) {
+        Choice choice = chosen;
+        if (choice != null && (settings == null || hasOtherArchive())) {
+            return List.of("Broker " + cluster.broker() + " never archives, because "
+                    + (settings == null
+                            ? "it has no keptlog.archive.url"
+                            : "its keptlog.archive.url is not the cluster's archive")
+                    + ". To change the cluster's archive or turn it off, restart all brokers with the same setting, including the one named "
+                    + choice.broker() + ".");
+        }
+        return settings == null || last == null || last.keep().equals(settings.keep())
+                ? List.of()
+                : List.of("Brokers " + cluster.broker() + " and " + last.broker()
+                        + " differ in keptlog.archive.keep. That of the broker that archives applies.");
+    }
+
+    /** Only those of this broker's writers. If it archives, it goes on doing that for the others. */
+    @Override
+    public void endWaits() {
+        waitsEnded.countDown();
+    }
+
+    /** The last broker of a cluster makes the last commit, even if the one that archived has only just stopped. */
+    @Override
+    public void close() {
+        endWaits();
+        if (probe != null) {
+            probe.close();
+        }
+        boolean ended = task.end(CALL_WAIT);
+        try {
+            for (var deadline = Deadline.in(CALL_WAIT); ended && mayBeLast() && !deadline.passed(); ) {
+                elect(true);
+                Deadline.in(ASK_AGAIN_AFTER).parkUntil(() -> turn != null);
+            }
+            ArchiveTurn current = turn;
+            if (current != null) {
+                current.archiver().close();
+                turn = null;
+                cluster.endTurn();
+            }
+        } catch (KeptlogException e) {
+            LOG.info("Another broker goes on with the archive when this one's session has ended: {}", e.reason());
+        }
+    }
+
+    private boolean mayBeLast() {
+        return turn == null && probe != null && probe.last().reaches() && !hasOtherArchive() && !cluster.othersServe();
+    }
+}

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive;
+
+import io.keptlog.storage.Archive;
+
+/** An archive with threads of its own, which the server starts and stops. */
+public interface RunningArchive extends Archive, AutoCloseable {
+    void start();
+
+    /** The first step of a stop: writers that wait for the archive get their answer, so that the web server can finish. */
+    void endWaits();
+
+    /** Makes a last commit if the store is quick enough. Call while the logs are open. */
+    @Override
+    void close();
+}

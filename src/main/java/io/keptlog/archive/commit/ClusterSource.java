@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.commit;
+
+import com.google.common.collect.Maps;
+import io.keptlog.archive.format.ArchiveMarker;
+import io.keptlog.archive.format.ArchivedLog;
+import io.keptlog.archive.format.ArchivedLog.Extent;
+import io.keptlog.archive.format.JournalCopy;
+import io.keptlog.archive.format.LineageFile;
+import io.keptlog.archive.format.LineageNote;
+import io.keptlog.archive.format.Piece;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.storage.ArchivedCluster;
+import io.keptlog.storage.ArchivedCluster.Tail;
+import io.keptlog.storage.CatalogJson;
+import io.keptlog.storage.journal.JournalChanges;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A cluster, during one broker's turn. Its moments have only frames that the ack quorum has. They go to the archive as a data directory would have them, so
+ * that a restore need not know where they came from (docs/adr/0131).
+ */
+public final class ClusterSource implements Source {
+    /** For a partition to get an owner, after a move or when it is new. */
+    private static final Duration OWNER_WAIT = Duration.ofSeconds(3);
+
+    private static final Duration ANSWER_WAIT = Duration.ofSeconds(5);
+    private static final Duration ASK_AGAIN_AFTER = Duration.ofMillis(50);
+
+    private final ArchivedCluster cluster;
+    private final String turn;
+    private final InstantSource clock;
+    private final ClusterFrames frames;
+    private final ClusterOffsetCopy offsets = new ClusterOffsetCopy();
+    private final SegmentReplay replay;
+
+    private ArchivedCluster.@Nullable Note note;
+    private @Nullable CatalogState copiedState;
+    private JournalCopy copiedCatalog = JournalCopy.EMPTY;
+
+    /** Of the last moment. */
+    private Map<PartitionRef, ClusterLog> logs = Map.of();
+
+    /** Those that the last moment has waited for in vain. The next one asks for them only once. */
+    private Set<PartitionRef> silent = Set.of();
+
+    public ClusterSource(ArchivedCluster cluster, String turn, InstantSource clock) {
+        this.cluster = cluster;
+        this.turn = turn;
+        this.clock = clock;
+        this.frames = new ClusterFrames(cluster);
+        this.replay = new SegmentReplay(frames);
+    }
+
+    @Override
+    public Right openLineage(ArchiveMarker archive) {
+        ArchivedCluster.Note opened = cluster.openLineage(archive.id(), turn);
+        note = opened;
+        var lineage = new LineageNote() {
+            @Override
+            public LineageFile.@Nullable Content read() {
+                String json = opened.read();
+                return json == null ? null : LineageFile.Content.fromJson(json);
+            }
+
+            @Override
+            public void write(LineageFile.Content content) {
+                opened.write(content.toJson());
+            }
+        };
+        return new Right(lineage, () -> {});
+    }
+
+    @Override
+    public void requireTurn() {
+        if (note != null) {
+            note.requireOwn();
+        }
+    }
+
+    /** The catalog is read again after the offsets, because a job's result may be in a topic that is newer than the first reading. */
+    @Override
+    public Moment capture() {
+        long millis = clock.millis();
+        Set<PartitionRef> withoutOffsets =
+                copyOffsets(Source.partitions(cluster.catalog().latest()));
+        CatalogState state;
+        Map<PartitionRef, Tail> tails = new HashMap<>();
+        var deadline = Deadline.in(OWNER_WAIT);
+        do {
+            state = cluster.catalog().latest();
+            tails.clear();
+        } while (!takeTails(state, withoutOffsets, tails, deadline));
+
+        List<PartitionSpec> partitions = Source.partitions(state);
+        Map<PartitionRef, ClusterLog> now = new LinkedHashMap<>();
+        List<String> incomplete = new ArrayList<>();
+        Set<PartitionRef> unanswered = new HashSet<>();
+        for (PartitionSpec spec : partitions) {
+            Tail tail = tails.get(spec.ref());
+            now.put(spec.ref(), new ClusterLog(spec, tail, logs.get(spec.ref()), frames, cluster.reports(), clock));
+            if (tail == null || withoutOffsets.contains(spec.ref())) {
+                unanswered.add(spec.ref());
+                if (tail != null) {
+                    incomplete.add("The consumer offsets of partition " + spec.ref() + " cannot be read.");
+                }
+            }
+        }
+        logs = now;
+        silent = unanswered;
+        frames.beginMoment(now.keySet());
+        long epoch = tails.values().stream().mapToLong(Tail::epoch).max().orElse(0);
+        return new Moment(millis, epoch, copyOf(state), offsets.copy(), List.copyOf(now.values()), incomplete);
+    }
+
+    private JournalCopy copyOf(CatalogState state) {
+        if (!state.equals(copiedState)) {
+            copiedCatalog = JournalCopy.of(new JournalChanges(List.of(CatalogJson.encode(state)), List.of()));
+            copiedState = state;
+        }
+        return copiedCatalog;
+    }
+
+    /** @return the partitions whose offsets are not up to date */
+    private Set<PartitionRef> copyOffsets(List<PartitionSpec> partitions) {
+        offsets.begin(partitions);
+        Map<PartitionRef, PartitionSpec> open = byRef(partitions);
+        for (var deadline = Deadline.in(OWNER_WAIT); !open.isEmpty(); ) {
+            var answers =
+                    cluster.offsets(open.values().stream().map(offsets::known).toList(), Deadline.in(ANSWER_WAIT));
+            offsets.apply(answers);
+            answers.stream()
+                    .filter(ArchivedCluster.OffsetChanges::complete)
+                    .forEach(answer -> open.remove(answer.ref()));
+            open.values().removeIf(this::isDeleted);
+            // Large states come in several answers. One that never ends is continued with the next moment.
+            if (answers.isEmpty() ? !awaitOwners(open.keySet(), silent, deadline) : deadline.passed()) {
+                break;
+            }
+        }
+        return open.keySet();
+    }
+
+    /** @return false if a partition was deleted or purged meanwhile, and there is time to begin again */
+    private boolean takeTails(
+            CatalogState state, Set<PartitionRef> withoutOffsets, Map<PartitionRef, Tail> tails, Deadline deadline) {
+        for (List<PartitionSpec> partitions : DeadLetterOrder.of(state)) {
+            Map<PartitionRef, PartitionSpec> open = byRef(partitions);
+            do {
+                for (Tail tail : cluster.tails(open.values(), Deadline.in(ANSWER_WAIT))) {
+                    tails.put(tail.ref(), tail);
+                    open.remove(tail.ref());
+                }
+                if (!deadline.passed() && open.values().stream().anyMatch(this::isDeleted)) {
+                    return false;
+                }
+            } while (awaitOwners(open.keySet(), withoutOffsets, deadline));
+        }
+        return true;
+    }
+
+    /** @return whether it is worth asking again */
+    private static boolean awaitOwners(Set<PartitionRef> open, Set<PartitionRef> hopeless, Deadline deadline) {
+        if (hopeless.containsAll(open) || deadline.passed()) {
+            return false;
+        }
+        Deadline.in(ASK_AGAIN_AFTER).parkUntil(() -> false);
+        return true;
+    }
+
+    private static Map<PartitionRef, PartitionSpec> byRef(List<PartitionSpec> partitions) {
+        return new HashMap<>(Maps.uniqueIndex(partitions, PartitionSpec::ref));
+    }
+
+    private boolean isDeleted(PartitionSpec spec) {
+        PartitionSpec now = cluster.catalog().state().findPartition(spec.ref());
+        return now == null || now.incarnation() != spec.incarnation();
+    }
+
+    @Override
+    public Piece read(ArchivedLog log, Extent wanted, Room room) throws IOException {
+        ClusterLog now = logs.get(log.ref());
+        if (now == null || now.spec().incarnation() != log.incarnation()) {
+            throw new MomentPassedException("Partition " + log.ref() + " was deleted.");
+        }
+        now.requireFrom(wanted.segment());
+        try {
+            return replay.read(now.spec(), log, wanted, room);
+        } catch (OtherFramesException e) {
+            // A new upload must not drop messages that only the archive still has.
+            now.requireNoLoss(log);
+            throw e;
+        }
+    }
+
+    @Override
+    public long extraBytesRead() {
+        return replay.extraBytesRead();
+    }
+
+    /** A read in a cluster tells by itself that its messages were deleted. */
+    @Override
+    public boolean stillHas(PartitionRef ref, long incarnation, long segment) {
+        return true;
+    }
+}

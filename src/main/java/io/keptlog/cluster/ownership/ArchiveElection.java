@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ownership;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.keptlog.cluster.metadata.ClusterMetadata;
+import io.keptlog.cluster.ownership.Brokers.Broker;
+import io.keptlog.cluster.support.ClusterErrors;
+import io.keptlog.domain.Deadline;
+import io.keptlog.storage.ArchivedCluster.Choice;
+import io.keptlog.storage.ArchivedCluster.Election;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.json.JsonMapper;
+
+/**
+ * Chooses the broker that archives: the one that holds a lock, which ends with its session. The lock decides who tries; {@link ArchiveLineage} and the
+ * archive's own numbers decide who can.
+ *
+ * <p>A second value names the cluster's archive, and outlasts the brokers. So a broker with other settings neither archives elsewhere, nor lets retention
+ * delete what is not archived. Only one thread may call {@link #round}.
+ */
+final class ArchiveElection {
+    private static final String LOCK = ClusterMetadata.ROOT + "/archiver";
+    private static final String CHOICE = ClusterMetadata.ROOT + "/archive";
+
+    /** Brokers that still have the cluster's archive get this long to take a free lock, before the last archiver may change the archive. */
+    private static final Duration OTHERS_FIRST = Duration.ofSeconds(3);
+
+    private final ClusterMetadata metadata;
+    private final Brokers brokers;
+    private Deadline othersFirst = Deadline.in(OTHERS_FIRST);
+
+    /** The value of the lock when it was last read: the broker's id, a space, and a random text. */
+    private volatile @Nullable String holder;
+
+    ArchiveElection(ClusterMetadata metadata, Brokers brokers) {
+        this.metadata = metadata;
+        this.brokers = brokers;
+    }
+
+    /** See {@link io.keptlog.storage.ArchivedCluster#elect}. */
+    Election round(@Nullable String archiveId, boolean able) {
+        ClusterMetadata.Value stored = metadata.get(CHOICE);
+        Choice chosen = stored == null || stored.bytes().length == 0
+                ? null
+                : JsonMapper.shared().readValue(stored.bytes(), Choice.class);
+        if (chosen == null && archiveId == null) {
+            holder = null;
+            return new Election(null, null);
+        }
+        ClusterMetadata.Value lock = readLock();
+        Choice own =
+                archiveId == null ? null : new Choice(archiveId, brokers.self().name());
+        boolean mayChange = chosen == null
+                || (chosen.broker().equals(brokers.self().name()) && lock == null && othersFirst.passed());
+        // An archive that this broker cannot read yet may well be the chosen one.
+        if (mayChange && !Objects.equals(chosen, own) && (chosen == null || !"".equals(archiveId))) {
+            if (!choose(own, stored)) {
+                return new Election(chosen, null);
+            }
+            return round(archiveId, able);
+        }
+        boolean fits = own != null
+                && chosen != null
+                && !own.archiveId().isEmpty()
+                && (chosen.archiveId().isEmpty() || chosen.archiveId().equals(own.archiveId()));
+        if (lock == null && fits && able) {
+            boolean unused =
+                    metadata.createEphemeral(LOCK, (brokers.self().id() + " " + UUID.randomUUID()).getBytes(UTF_8));
+            lock = readLock();
+        }
+        if (lock == null || !lock.mine()) {
+            return new Election(chosen, null);
+        }
+        if (!fits || !(Objects.equals(chosen, own) || choose(own, stored))) {
+            endTurn();
+            return new Election(chosen, null);
+        }
+        return new Election(own, lock.text());
+    }
+
+    private ClusterMetadata.@Nullable Value readLock() {
+        ClusterMetadata.Value lock = metadata.get(LOCK);
+        holder = lock == null ? null : lock.text();
+        if (lock != null) {
+            othersFirst = Deadline.in(OTHERS_FIRST);
+        }
+        return lock;
+    }
+
+    /** @return false if another broker has changed the value meanwhile */
+    private boolean choose(@Nullable Choice choice, ClusterMetadata.@Nullable Value stored) {
+        byte[] bytes = choice == null ? new byte[0] : JsonMapper.shared().writeValueAsBytes(choice);
+        return metadata.replace(CHOICE, bytes, stored == null ? -1 : stored.version())
+                .isPresent();
+    }
+
+    void endTurn() {
+        metadata.deleteOwn(LOCK);
+    }
+
+    void requireTurn(String turn) {
+        ClusterMetadata.Value lock = metadata.getLatest(LOCK);
+        if (lock == null || !lock.mine() || !lock.text().equals(turn)) {
+            throw ClusterErrors.notPrimary("Another broker archives now.");
+        }
+    }
+
+    /** As of the last round. */
+    Broker archiver() {
+        String lock = holder;
+        Broker found = lock == null ? null : brokers.find(lock.substring(0, lock.indexOf(' ')));
+        if (found == null) {
+            throw ClusterErrors.notPrimary("No broker archives.");
+        }
+        return found;
+    }
+}

@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ownership;
+
+import io.keptlog.cluster.metadata.ArchiveLineage;
+import io.keptlog.cluster.metadata.ClusterMetadata;
+import io.keptlog.cluster.ownership.Brokers.Broker;
+import io.keptlog.cluster.peer.ArchiveCalls;
+import io.keptlog.cluster.peer.PeerClient;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.storage.ArchivedCluster;
+import io.keptlog.storage.ArchivedCluster.Election;
+import io.keptlog.storage.ArchivedCluster.OffsetChanges;
+import io.keptlog.storage.ArchivedCluster.OffsetsKnown;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.RecoveryReports;
+import io.keptlog.storage.Replication;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeoutException;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The partitions of all brokers, for the archive. A moment costs a few requests to each broker, however many partitions there are. Thread-safe. */
+public final class ClusterForArchive implements ArchivedCluster {
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterForArchive.class);
+
+    private final ClusterMetadata metadata;
+    private final Catalog catalog;
+    private final RecoveryReports reports;
+    private final Replication replication;
+    private final Brokers brokers;
+    private final PartitionOwnership ownership;
+    private final PartitionRouter router;
+    private final PeerClient peers;
+    private final Executor executor;
+    private final OwnedForArchive here;
+    private final ArchiveElection election;
+
+    public ClusterForArchive(
+            ClusterMetadata metadata,
+            Catalog catalog,
+            RecoveryReports reports,
+            Replication replication,
+            Brokers brokers,
+            PartitionOwnership ownership,
+            ServedPartitions served,
+            PartitionRouter router,
+            PeerClient peers,
+            Executor executor) {
+        this.metadata = metadata;
+        this.catalog = catalog;
+        this.reports = reports;
+        this.replication = replication;
+        this.brokers = brokers;
+        this.ownership = ownership;
+        this.router = router;
+        this.peers = peers;
+        this.executor = executor;
+        this.here = new OwnedForArchive(ownership, served, executor);
+        this.election = new ArchiveElection(metadata, brokers);
+    }
+
+    /** For the requests of other brokers. */
+    public ArchiveCalls.Answers answers() {
+        return here;
+    }
+
+    @Override
+    public Catalog catalog() {
+        return catalog;
+    }
+
+    @Override
+    public RecoveryReports reports() {
+        return reports;
+    }
+
+    @Override
+    public String broker() {
+        return brokers.self().name();
+    }
+
+    @Override
+    public boolean isServing() {
+        return !brokers.isPaused();
+    }
+
+    @Override
+    public boolean othersServe() {
+        return brokers.sharing().stream().anyMatch(broker -> !broker.equals(brokers.self()));
+    }
+
+    @Override
+    public double diskUsed() {
+        return replication.bookies().stream()
+                .map(bookie -> bookie.signals().diskUsed())
+                .filter(Objects::nonNull)
+                .mapToDouble(Double::doubleValue)
+                .max()
+                .orElse(0);
+    }
+
+    private ArchiveCalls.Answers at(Broker broker) {
+        return broker.equals(brokers.self()) ? here : ArchiveCalls.at(peers, broker.peerAddress());
+    }
+
+    /** One answer for each partition, although two brokers can answer for one that is moving. */
+    private <T> List<T> askAll(
+            Function<ArchiveCalls.Answers, List<T>> ask, Function<T, PartitionRef> about, Deadline deadline) {
+        List<CompletableFuture<List<T>>> asked = brokers.live().stream()
+                .map(broker -> CompletableFuture.supplyAsync(() -> ask.apply(at(broker)), executor))
+                .toList();
+        Map<PartitionRef, T> answers = new HashMap<>();
+        for (CompletableFuture<List<T>> one : asked) {
+            try {
+                deadline.get(one).forEach(answer -> answers.put(about.apply(answer), answer));
+            } catch (ExecutionException | TimeoutException e) {
+                if (e.getCause() != null && !(e.getCause() instanceof KeptlogException)) {
+                    throw new IllegalStateException("a broker's answer for the archive cannot be read", e);
+                }
+                LOG.debug("a broker has not answered for the archive: {}", e.toString());
+            }
+        }
+        return List.copyOf(answers.values());
+    }
+
+    @Override
+    public List<Tail> tails(Collection<PartitionSpec> partitions, Deadline deadline) {
+        Map<PartitionRef, Long> wanted =
+                partitions.stream().collect(Collectors.toMap(PartitionSpec::ref, PartitionSpec::incarnation));
+        return askAll(
+                broker -> broker.tails(deadline).stream()
+                        .filter(tail -> Objects.equals(wanted.get(tail.ref()), tail.incarnation()))
+                        .toList(),
+                Tail::ref,
+                deadline);
+    }
+
+    @Override
+    public List<Tail> ownTails() {
+        return ownership.open().stream().map(owned -> owned.log().tail()).toList();
+    }
+
+    @Override
+    public List<OffsetChanges> offsets(Collection<OffsetsKnown> partitions, Deadline deadline) {
+        List<OffsetsKnown> all = List.copyOf(partitions);
+        return askAll(broker -> broker.offsets(all, deadline), OffsetChanges::ref, deadline);
+    }
+
+    @Override
+    public List<Frame> frames(PartitionSpec partition, long fromOffset, long endOffset, Deadline deadline) {
+        var range = new ArchiveCalls.Range(partition.ref(), partition.incarnation(), fromOffset, endOffset);
+        return router.readFromOwner(
+                partition,
+                deadline,
+                owned -> owned.log().frames(fromOffset, endOffset, deadline),
+                address -> ArchiveCalls.at(peers, address).frames(range, deadline));
+    }
+
+    @Override
+    public Election elect(@Nullable String archiveId, boolean able) {
+        return election.round(archiveId, able);
+    }
+
+    @Override
+    public void endTurn() {
+        election.endTurn();
+    }
+
+    @Override
+    public Note openLineage(String archiveId, String turn) {
+        ArchiveLineage lineage = ArchiveLineage.open(metadata, archiveId, () -> election.requireTurn(turn));
+        return new Note() {
+            @Override
+            public @Nullable String read() {
+                return lineage.content();
+            }
+
+            @Override
+            public void write(String content) {
+                lineage.write(content);
+            }
+
+            @Override
+            public void requireOwn() {
+                lineage.requireOwn();
+            }
+        };
+    }
+
+    @Override
+    public byte[] askArchiver(byte[] request, Deadline deadline) {
+        return at(election.archiver()).archiver(request, deadline);
+    }
+
+    @Override
+    public void serve(BiFunction<byte[], Deadline, byte[]> answers) {
+        here.serve(answers);
+    }
+}
