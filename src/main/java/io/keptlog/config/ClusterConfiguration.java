@@ -49,7 +49,14 @@ public class ClusterConfiguration {
     BookKeeperStore clusterStore(
             KeptlogProperties properties, Environment environment, SslBundles bundles, InstantSource clock) {
         RepeatedWarnings.limit();
-        return BookKeeperStore.open(settings(properties, environment, bundles), clock);
+        ClusterSettings settings = settings(properties, environment, bundles);
+        new EmptyCluster(
+                        settings,
+                        properties.archive().url(),
+                        properties.archive().onEmpty(),
+                        clock)
+                .run();
+        return BookKeeperStore.open(settings, clock);
     }
 
     /** The broker has partitions only while its web server answers: that starts before it and stops after it. */
