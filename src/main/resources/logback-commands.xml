@@ -8,6 +8,9 @@
       <pattern>%level %logger{0}: %msg%replace( %X){"^ $", ""}%n</pattern>
     </encoder>
   </appender>
+  <!-- They warn at each start and end of a restore into a cluster, of nothing that is wrong. -->
+  <logger name="org.apache.bookkeeper.client.BookKeeper" level="error"/>
+  <logger name="org.apache.bookkeeper.client.RackawareEnsemblePlacementPolicyImpl" level="error"/>
   <root level="warn">
     <appender-ref ref="stderr"/>
   </root>

@@ -52,6 +52,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -305,6 +306,31 @@ class ClusterRestoreTest {
     }
 
     @Test
+    void aStandbyOutlastsABookieAndTheTakeOverHasTheOffsetsOfIdlePartitions() throws Exception {
+        try (Standby standby = standby()) {
+            standby.catchUp();
+            cluster.bookies().get(1).close();
+            try {
+                machine.append(0, 20);
+                machine.commit();
+                assertThatThrownBy(standby::catchUp).isInstanceOf(IOException.class);
+            } finally {
+                cluster.restart(1);
+            }
+            Awaitility.await()
+                    .atMost(Duration.ofMinutes(2))
+                    .ignoreExceptionsInstanceOf(IOException.class)
+                    .untilAsserted(standby::catchUp);
+        }
+        machine.node.offsets.store(machine.log(1).spec(), Machine.READER, 5);
+        Machine.Contents last = machine.commit();
+
+        restore(TAKE_OVER);
+
+        assertThat(contents(broker())).isEqualTo(last);
+    }
+
+    @Test
     void aTakeOverOfAnEarlierMomentHasNothingThatTheStandbyWroteAfterIt() throws IOException {
         Machine.Contents earlier = machine.commit();
         Instant then = machine.now.get();
@@ -509,7 +535,7 @@ class ClusterRestoreTest {
             assertThat(early.catalog().latest().streams()).isEmpty();
         }
 
-        restore(new RestoreRequest(null, null, null, false, true));
+        restore(TAKE_OVER);
 
         assertThat(contents(broker())).isEqualTo(archived);
     }

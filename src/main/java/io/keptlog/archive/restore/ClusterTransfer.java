@@ -123,9 +123,9 @@ final class ClusterTransfer implements Transfer, ObjectSearch.Receiver {
             throws IOException {
         aim(wanted, state);
         List<String> misfits = misfits(restored);
-        listener.checks(lackingBytes());
-        fetch(state.manifest());
         if (!acceptLoss) {
+            listener.checks(lackingBytes());
+            fetch(state.manifest());
             misfits.addAll(tooLarge());
         }
         requireNone(misfits);
@@ -246,7 +246,6 @@ final class ClusterTransfer implements Transfer, ObjectSearch.Receiver {
 
     @Override
     public void save(long unsavedMaxBytes) throws IOException {
-        requireNone(misfits(catalog));
         write(Math.max(1, unsavedMaxBytes / Math.clamp(logs.size(), 1, SHARES_MAX)));
     }
 

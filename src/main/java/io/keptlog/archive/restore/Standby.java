@@ -2,6 +2,7 @@
 package io.keptlog.archive.restore;
 
 import io.keptlog.archive.format.ArchiveMarker;
+import io.keptlog.archive.format.ArchivedLog;
 import io.keptlog.archive.format.Commits;
 import io.keptlog.archive.format.DamagedArchiveException;
 import io.keptlog.archive.store.ObjectStore;
@@ -142,7 +143,12 @@ public final class Standby implements Closeable {
     private void bringTo(Commits.State state) throws IOException {
         Transfer transfer = target.transfer();
         try {
-            transfer.aimAt(List.copyOf(state.manifest().logs().values()), state);
+            List<ArchivedLog> logs = List.copyOf(state.manifest().logs().values());
+            if (target.kind() == Target.Kind.CLUSTER) {
+                // A message that is too large holds up only its partition.
+                target.requireRoom(logs, state, state.manifest().catalogState(), true);
+            }
+            transfer.aimAt(logs, state);
             transfer.fetch(state.manifest());
             transfer.save(unsavedMaxBytes);
         } catch (IOException e) {

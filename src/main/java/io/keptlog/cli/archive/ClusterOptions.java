@@ -95,7 +95,7 @@ final class ClusterOptions {
 
     private BookKeeperWriter.Settings settings() throws IOException {
         String uri = Objects.requireNonNull(metadataUri).strip();
-        SSLContext tls = bookieCertificates == null ? null : trusting(bookieCertificates);
+        SSLContext tls = bookieCertificates == null ? null : Pem.trusting(bookieCertificates);
         try {
             String byDefault = ClusterSettings.bookKeeperUri(uri);
             return new BookKeeperWriter.Settings(
@@ -110,13 +110,17 @@ final class ClusterOptions {
         }
     }
 
-    private static SSLContext trusting(Path certificates) throws IOException {
-        var trusted = PemSslStoreDetails.forCertificates(Files.readString(certificates, StandardCharsets.ISO_8859_1));
-        try {
-            return SslBundle.of(new PemSslStoreBundle(null, trusted)).createSslContext();
-        } catch (RuntimeException e) {
-            throw new Misuse(
-                    "--bookie-certificates needs a PEM file with certificates, and " + certificates + " is not one.");
+    /** A class of its own, because the help of all commands is printed from a jar without Spring. */
+    private static final class Pem {
+        private static SSLContext trusting(Path certificates) throws IOException {
+            var trusted =
+                    PemSslStoreDetails.forCertificates(Files.readString(certificates, StandardCharsets.ISO_8859_1));
+            try {
+                return SslBundle.of(new PemSslStoreBundle(null, trusted)).createSslContext();
+            } catch (RuntimeException e) {
+                throw new Misuse("--bookie-certificates needs a PEM file with certificates, and " + certificates
+                        + " is not one.");
+            }
         }
     }
 }
