@@ -9,7 +9,7 @@ import java.util.concurrent.TimeUnit;
 
 /** Runs a program to its end, with a deadline. */
 public final class Shell {
-    private static final long DEADLINE_SECONDS = 900;
+    private static final long DEADLINE_SECONDS = Long.getLong("shell.seconds", 900);
 
     private Shell() {}
 
