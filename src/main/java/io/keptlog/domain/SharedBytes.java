@@ -23,22 +23,11 @@ public final class SharedBytes {
     /** The bytes of one partition. */
     public final class Share {
         private long own;
-        private boolean refused;
-
-        /** Whether bytes were refused since the last call, or half of the memory of all partitions is in use. */
-        public boolean wasShort() {
-            synchronized (SharedBytes.this) {
-                boolean wasShort = refused || bytes > maxBytes / 2;
-                refused = false;
-                return wasShort;
-            }
-        }
 
         /** Returns whether there was room. If nobody has anything, there is room for any size. */
         public boolean tryTake(long more) {
             synchronized (SharedBytes.this) {
                 if (!isAllowed(own, bytes, more)) {
-                    refused = true;
                     return false;
                 }
                 own += more;
@@ -50,9 +39,7 @@ public final class SharedBytes {
         /** As {@link #tryTake}, but leaves half of the memory free. For partitions that may not give it back soon, however many they are. */
         public boolean tryTakeSpare(long more) {
             synchronized (SharedBytes.this) {
-                boolean spare = bytes + more <= maxBytes / 2;
-                refused |= !spare;
-                return spare && tryTake(more);
+                return bytes + more <= maxBytes / 2 && tryTake(more);
             }
         }
 

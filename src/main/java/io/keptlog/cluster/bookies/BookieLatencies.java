@@ -19,8 +19,8 @@ import org.apache.bookkeeper.stats.OpStatsLogger;
 import org.apache.bookkeeper.stats.StatsLogger;
 
 /**
- * How long each bookie takes to answer an add, measured by the BookKeeper client from sending to the answer or the time-out. All its other metrics are
- * dropped. Thread-safe.
+ * How long each bookie takes to answer an add, measured by the BookKeeper client from sending to the answer or the time-out, and whether its reads time
+ * out. All other metrics of the client are dropped. Thread-safe.
  */
 public final class BookieLatencies extends NullStatsLogger {
     private static final long SLOW_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -34,6 +34,7 @@ public final class BookieLatencies extends NullStatsLogger {
     private final Duration addTimeout;
     private final LongSupplier nanoClock;
 
+    /** @param addTimeout also that of reads */
     public BookieLatencies(Duration addTimeout, LongSupplier nanoClock) {
         this.addTimeout = addTimeout;
         this.nanoClock = nanoClock;
@@ -49,11 +50,12 @@ public final class BookieLatencies extends NullStatsLogger {
                 : Optional.empty();
     }
 
-    /** The bookies whose last add has timed out. Each time-out is returned once. */
+    /** The bookies whose last add has timed out, or a read with no answer of any kind since. Each time-out is returned once. */
     List<String> takeTimedOut() {
         var found = new ArrayList<String>();
         byBookie.forEach((bookie, adds) -> {
-            if (adds.timedOut.getAndSet(false)) {
+            boolean read = adds.readTimedOut.getAndSet(false);
+            if (adds.timedOut.getAndSet(false) || read) {
                 found.add(bookie);
             }
         });
@@ -89,16 +91,63 @@ public final class BookieLatencies extends NullStatsLogger {
 
             @Override
             public OpStatsLogger getOpStatsLogger(String name) {
-                return name.equals(BookKeeperClientStats.CHANNEL_ADD_OP)
-                        ? byBookie.computeIfAbsent(value, b -> new Adds(super.getOpStatsLogger(name)))
-                        : super.getOpStatsLogger(name);
+                OpStatsLogger none = super.getOpStatsLogger(name);
+                Adds adds = byBookie.computeIfAbsent(value, b -> new Adds(none));
+                return switch (name) {
+                    case BookKeeperClientStats.CHANNEL_ADD_OP -> adds;
+                    case BookKeeperClientStats.CHANNEL_READ_OP -> new Reads(none, adds.readTimedOut);
+                    default -> none;
+                };
             }
         };
     }
 
-    private final class Adds implements OpStatsLogger {
-        private final AtomicBoolean timedOut = new AtomicBoolean();
+    /** Hears only how long requests took. */
+    private abstract static class Requests implements OpStatsLogger {
         private final OpStatsLogger none;
+
+        Requests(OpStatsLogger none) {
+            this.none = none;
+        }
+
+        @Override
+        public void registerSuccessfulValue(long value) {}
+
+        @Override
+        public void registerFailedValue(long value) {}
+
+        @Override
+        public OpStatsData toOpStatsData() {
+            return none.toOpStatsData();
+        }
+
+        @Override
+        public void clear() {}
+    }
+
+    /** A partition that is being opened only reads. */
+    private final class Reads extends Requests {
+        private final AtomicBoolean timedOut;
+
+        Reads(OpStatsLogger none, AtomicBoolean timedOut) {
+            super(none);
+            this.timedOut = timedOut;
+        }
+
+        @Override
+        public void registerSuccessfulEvent(long time, TimeUnit unit) {
+            timedOut.set(false);
+        }
+
+        @Override
+        public void registerFailedEvent(long time, TimeUnit unit) {
+            timedOut.set(unit.toNanos(time) >= addTimeout.toNanos());
+        }
+    }
+
+    private final class Adds extends Requests {
+        private final AtomicBoolean timedOut = new AtomicBoolean();
+        private final AtomicBoolean readTimedOut = new AtomicBoolean();
         private final LongAdder nanos = new LongAdder();
         private final LongAdder count = new LongAdder();
         private volatile OptionalDouble meanMillis = OptionalDouble.empty();
@@ -110,7 +159,7 @@ public final class BookieLatencies extends NullStatsLogger {
         private long slowSinceNanos;
 
         Adds(OpStatsLogger none) {
-            this.none = none;
+            super(none);
         }
 
         private synchronized void answered(long tookNanos) {
@@ -145,6 +194,7 @@ public final class BookieLatencies extends NullStatsLogger {
         @Override
         public void registerSuccessfulEvent(long time, TimeUnit unit) {
             timedOut.set(false);
+            readTimedOut.set(false);
             record(time, unit);
         }
 
@@ -161,19 +211,5 @@ public final class BookieLatencies extends NullStatsLogger {
             }
             record(time, unit);
         }
-
-        @Override
-        public void registerSuccessfulValue(long value) {}
-
-        @Override
-        public void registerFailedValue(long value) {}
-
-        @Override
-        public OpStatsData toOpStatsData() {
-            return none.toOpStatsData();
-        }
-
-        @Override
-        public void clear() {}
     }
 }

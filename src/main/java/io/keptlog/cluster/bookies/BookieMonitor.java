@@ -37,7 +37,7 @@ import tools.jackson.databind.node.MissingNode;
 
 /**
  * Asks the admin server of every bookie for its metrics and its configuration, every few seconds in the background, and keeps the latest answers. A
- * bookie that is slow to answer holds up no other; the size of replies is limited. Thread-safe.
+ * bookie that is slow to answer holds up no other; the size of replies is limited. It also disconnects bookies that have stalled. Thread-safe.
  */
 public final class BookieMonitor implements AutoCloseable {
     /** How often the metrics of the bookies are read. */
@@ -47,6 +47,7 @@ public final class BookieMonitor implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(BookieMonitor.class);
     private static final Duration UNVERIFIED_ASKED_EVERY = Duration.ofSeconds(1);
+    private static final Duration STALLED_DROPPED_EVERY = Duration.ofMillis(500);
     private static final int LIST_MILLIS = 5_000;
     /** Bookies that are asked at the same time; this limits the memory for their replies. */
     private static final int AT_ONCE = 8;
@@ -75,6 +76,7 @@ public final class BookieMonitor implements AutoCloseable {
     private final BookieAdminClient admin = new BookieAdminClient();
     private final PeriodicTask task =
             new PeriodicTask("bookie-monitor", Duration.ofMillis(BOOKIES_WATCHED_EVERY_MILLIS), this::askAll);
+    private final PeriodicTask connections;
     private final Semaphore asking = new Semaphore(AT_ONCE);
     private final Map<String, BookieSignals> signals = new ConcurrentHashMap<>();
     private final BookieSettingsCache settings;
@@ -89,6 +91,7 @@ public final class BookieMonitor implements AutoCloseable {
     public BookieMonitor(Bookies registered, Executor executor) {
         this.registered = registered;
         this.executor = executor;
+        this.connections = new PeriodicTask("bookie-connections", STALLED_DROPPED_EVERY, registered::dropStalled);
         this.settings = new BookieSettingsCache(
                 registered::registration,
                 bookie -> admin.get(bookie, "/api/v1/config/server_config")
@@ -99,6 +102,7 @@ public final class BookieMonitor implements AutoCloseable {
 
     public void start() {
         task.start(Duration.ZERO);
+        connections.start(STALLED_DROPPED_EVERY);
     }
 
     private void askAll() {
@@ -203,6 +207,7 @@ public final class BookieMonitor implements AutoCloseable {
     public void close() {
         admin.close();
         task.close();
+        connections.close();
     }
 
     /**

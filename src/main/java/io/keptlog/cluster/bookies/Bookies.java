@@ -83,7 +83,8 @@ public final class Bookies {
     }
 
     private synchronized Listed listed() {
-        if (listed == null || System.nanoTime() - listed.atNanos() > FRESH_NANOS) {
+        // While ZooKeeper is away, the client repeats every request that it is given, without end.
+        if (listed == null || (listed.live().isDone() && System.nanoTime() - listed.atNanos() > FRESH_NANOS)) {
             var writable = registrations().getWritableBookies().thenApply(Bookies::names);
             var readOnly = registrations().getReadOnlyBookies().thenApply(Bookies::names);
             listed = new Listed(
@@ -103,8 +104,9 @@ public final class Bookies {
     }
 
     /**
-     * Disconnects the bookies whose last add has timed out, and keeps new ledgers away from them for a while. The client gives up such an add, but its
-     * entry stays in the connection's queue, and takes memory there, for as long as the bookie does not read.
+     * Disconnects the bookies whose last request has timed out, and keeps new ledgers away from them for a while. The client gives up such a request, but keeps
+     * the connection. Its entries then take memory for as long as the bookie does not read. And after lost packets, TCP doubles its pauses up to two minutes, so
+     * the connection stays silent long after the network is back. May wait for the connections to close.
      */
     public void dropStalled() {
         for (String bookie : latencies.takeTimedOut()) {

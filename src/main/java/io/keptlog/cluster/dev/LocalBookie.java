@@ -71,6 +71,9 @@ public final class LocalBookie implements AutoCloseable {
         conf.setLedgerStorageClass(SortedLedgerStorage.class.getName());
         // Several JVMs start at once, and on a small machine a shorter session would expire meanwhile.
         conf.setZkTimeout(10_000);
+        // By default, it waits for a whole session timeout before it registers again.
+        conf.setZkRetryBackoffStartMs(100);
+        conf.setZkRetryBackoffMaxMs(1_000);
         // This needs access to internals of the JDK.
         conf.setJournalRemovePagesFromCache(false);
         // Answers without waiting for more entries when its queue is empty.

@@ -59,8 +59,4 @@ final class AppendBudget {
             }
         };
     }
-
-    boolean wasShort() {
-        return pendingBytes.wasShort();
-    }
 }

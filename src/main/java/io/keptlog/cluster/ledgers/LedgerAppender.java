@@ -104,7 +104,7 @@ final class LedgerAppender implements AddEntryCallback {
         DRAINING,
         /** All answers have come after a failure; appends go on when a new ledger can be created. */
         STALLED,
-        /** Another broker owns the partition, or an answer is missing for too long. Only a new opening helps. */
+        /** Another broker owns the partition, an answer is missing for too long, or the ledger can neither be written nor ended. Only a new opening helps. */
         FENCED,
         CLOSED
     }
@@ -141,11 +141,6 @@ final class LedgerAppender implements AddEntryCallback {
 
     long keysDroppedMicros() {
         return confirmedProducers.keys().droppedMicros();
-    }
-
-    /** Whether entries on their way to bookies have taken too much memory since the last call. */
-    boolean wasShortOfMemory() {
-        return budget.wasShort();
     }
 
     long epoch() {
@@ -580,6 +575,11 @@ final class LedgerAppender implements AddEntryCallback {
             }
             return idle;
         });
+    }
+
+    /** Makes the owner open the partition again. Does nothing if an append is in flight. */
+    void fenceIfIdle() {
+        runIfIdle(this::fence);
     }
 
     /** Returns whether everything before {@code end} was confirmed in time. */

@@ -57,6 +57,11 @@ public final class LedgerClient implements AutoCloseable {
     /** A partition can have tens of thousands of ledgers, too many to look up one after the other. */
     private static final int LOOKUPS_AT_ONCE = 100;
 
+    /** After a lost connection to ZooKeeper, BookKeeper's own client would wait 10 s before it repeats a request. */
+    private static final int FIRST_RETRY_MILLIS = 100;
+
+    private static final int RETRY_MAX_MILLIS = 1_000;
+
     private final ClientConfiguration conf = new ClientConfiguration();
     private final ZooKeeperConnection zooKeeper;
     private final BookKeeper bookKeeper;
@@ -107,9 +112,7 @@ public final class LedgerClient implements AutoCloseable {
         zooKeeper = ZooKeeperConnection.open(
                 ZKMetadataDriverBase.resolveZkServers(conf),
                 conf.getZkTimeout(),
-                // As in the client that BookKeeper would create.
-                new BoundExponentialBackoffRetryPolicy(
-                        conf.getZkTimeout(), conf.getZkTimeout(), conf.getZkRetryBackoffMaxRetries()));
+                new BoundExponentialBackoffRetryPolicy(FIRST_RETRY_MILLIS, RETRY_MAX_MILLIS, Integer.MAX_VALUE));
         try {
             LocalizedLedgerPaths.rename(zooKeeper, ZKMetadataDriverBase.resolveZkLedgersRootPath(conf));
             bookKeeper = onZooKeeper().statsLogger(latencies).build();

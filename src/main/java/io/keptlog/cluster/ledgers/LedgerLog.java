@@ -22,6 +22,7 @@ import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.TailWatch;
 import java.util.List;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -265,16 +266,26 @@ public final class LedgerLog extends OwnedLog {
      * @param policy of the next ledger
      */
     public void maintain(QuorumPolicy policy) {
-        if (appender.wasShortOfMemory()) {
-            client.bookies().dropStalled();
-        }
         Deadline deadline = readDeadline();
         String shortage = client.bookies().shortage(policy, deadline);
         appender.resume(shortage);
         roller.maintain(policy, shortage == null, deadline);
+        if (shortage == null && roller.needsAppendToRoll() && refusesForAbsentBookie(deadline)) {
+            appender.fenceIfIdle();
+        }
         producers.snapshotWhenDue(appender);
 
         recordNewestLedger();
+    }
+
+    /** Whether appends are refused because of a bookie that may not sync, and that no new ledger would use. */
+    private boolean refusesForAbsentBookie(Deadline deadline) {
+        if (spec().options().durability() != Durability.PERSISTED) {
+            return false;
+        }
+        Set<String> writable = client.bookies().writable(deadline);
+        return roller.ensemble().stream()
+                .anyMatch(bookie -> !writable.contains(bookie) && !bookieMonitor.allSynced(List.of(bookie)));
     }
 
     private void recordNewestLedger() {

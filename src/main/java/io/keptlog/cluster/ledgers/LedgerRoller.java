@@ -97,6 +97,11 @@ final class LedgerRoller {
         }
     }
 
+    /** The library does not end an empty ledger. And if it has failed to create one, it tries again only for an append. */
+    boolean needsAppendToRoll() {
+        return ledger.getCurrentLedgerEntries() == 0 || ledger.getState() == ManagedLedgerImpl.State.ClosedLedger;
+    }
+
     /** Ends the ledger, unless an append is in flight. The next append creates a new ledger. */
     private boolean rollIfIdle() {
         return appender.runIfIdle(() -> interceptor.roll(ledger));

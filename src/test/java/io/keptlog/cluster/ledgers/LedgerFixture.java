@@ -57,8 +57,12 @@ public final class LedgerFixture implements AutoCloseable {
     }
 
     public LedgerFixture(LocalCluster cluster, RackPolicy racks) throws Exception {
+        this(cluster, racks, ADD_TIMEOUT_SECONDS);
+    }
+
+    LedgerFixture(LocalCluster cluster, RackPolicy racks, int addTimeoutSeconds) throws Exception {
         metadata = new ClusterMetadata(cluster.metadataUri(), 20_000);
-        client = new LedgerClient(metadata, cluster.bookKeeperUri(), ADD_TIMEOUT_SECONDS, racks, null);
+        client = new LedgerClient(metadata, cluster.bookKeeperUri(), addTimeoutSeconds, racks, null);
         monitor = new BookieMonitor(client.bookies(), Runnable::run);
         storage = storage(ReadMemory.of(64 << 20));
         awaitJournalSync();

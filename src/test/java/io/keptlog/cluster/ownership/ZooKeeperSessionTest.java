@@ -11,6 +11,7 @@ import io.keptlog.cluster.dev.LocalZooKeeper;
 import io.keptlog.cluster.ledgers.LedgerClient;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.cluster.ownership.Brokers.Broker;
+import io.keptlog.domain.Deadline;
 import io.keptlog.system.harness.Await;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -123,6 +124,24 @@ class ZooKeeperSessionTest {
                             assertThat(connections.getNumAliveConnections()).isOne());
         } finally {
             connections.shutdown();
+        }
+    }
+
+    @Test
+    void theBookKeeperClientRepeatsARequestSoonAfterALostConnection() throws Exception {
+        try (var zooKeeper = new LocalZooKeeper(directory, "127.0.0.1", 0);
+                var link = new LossyLink(zooKeeper.port());
+                var metadata = new ClusterMetadata("zk:127.0.0.1:" + zooKeeper.port(), LONG_SESSION_MILLIS)) {
+            String uri = ClusterSettings.bookKeeperUri(link.uri());
+            LocalBookie.format(uri);
+            try (var client = new LedgerClient(metadata, uri, 8, RackPolicy.DEFAULT, null)) {
+                var lost = new AtomicBoolean();
+                link.loseAnswerIf(() -> !lost.getAndSet(true));
+
+                // BookKeeper's own pause is 10 s.
+                assertThat(client.bookies().live(Deadline.inMillis(9_500))).isEmpty();
+                assertThat(lost).isTrue();
+            }
         }
     }
 
