@@ -31,6 +31,7 @@ final class Adversary {
 
     private final ChaosCluster cluster;
     private final History known;
+    private final Pauses pauses;
     private final Set<String> disturbed = new HashSet<>();
     private final Map<String, Integer> events = new TreeMap<>();
     private final List<Thread> lanes = new ArrayList<>();
@@ -56,7 +57,8 @@ final class Adversary {
     /**
      * @param losses the number of bookies that lose their disk
      */
-    Adversary(ChaosCluster cluster, History known, int losses) {
+    Adversary(ChaosCluster cluster, History known, Pauses pauses, int losses) {
+        this.pauses = pauses;
         this.cluster = cluster;
         this.known = known;
         this.losses = losses;
@@ -247,11 +249,13 @@ final class Adversary {
 
     private synchronized void give(String name) {
         disturbed.remove(name);
+        pauses.back(name);
     }
 
     private synchronized void note(Kind kind, String name, long millis) {
         String type = name.substring(0, name.indexOf('-')) + " " + kind.name().toLowerCase(java.util.Locale.ROOT);
         count(type);
+        pauses.disturbed(name, kind.name());
         System.out.printf("%6.1f s %s %s, %d ms%n", (System.nanoTime() - began) / 1e9, kind, name, millis);
     }
 
@@ -286,6 +290,7 @@ final class Adversary {
         }
         disturbed.add(name);
         count(name.replaceAll("-.*", "") + " ended by itself");
+        pauses.disturbed(name, "END");
         return true;
     }
 
@@ -307,7 +312,11 @@ final class Adversary {
             }
         }
         for (String name : cluster.names("")) {
+            if (!cluster.part(name).alive()) {
+                pauses.disturbed(name, "END");
+            }
             back(cluster.part(name));
+            pauses.back(name);
         }
     }
 }

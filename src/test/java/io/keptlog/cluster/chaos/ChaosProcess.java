@@ -19,12 +19,13 @@ final class ChaosProcess {
     /**
      * Runs a main class to its end and prints its output. The exit code must be 0.
      *
-     * @param main takes the plan as its only argument
+     * @param main takes the plan as its first argument
      */
-    static void run(Class<?> main, ChaosPlan plan, Duration atMost) {
+    static void run(Class<?> main, ChaosPlan plan, Duration atMost, String... arguments) {
         var command = new ArrayList<String>(plan.namespaces() ? List.of("unshare", "--net", "--mount") : List.of());
         command.addAll(List.of(ServerProcess.java(), "-Xmx512m", "-cp", System.getProperty("java.class.path")));
         command.addAll(List.of(main.getName(), JsonMapper.shared().writeValueAsString(plan)));
+        command.addAll(List.of(arguments));
         ServerProcess run =
                 ServerProcess.spawn(command, Map.of(), plan.directory().resolve("run.log"));
         try {

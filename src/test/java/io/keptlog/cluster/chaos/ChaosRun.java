@@ -17,7 +17,7 @@ import java.util.concurrent.locks.LockSupport;
  * with its parent. The exit code is 0 if there were no violations; otherwise the output lists them.
  */
 final class ChaosRun {
-    /** After the last disturbance, every partition must accept writes and reads within this time. */
+    /** After the last disturbance, every partition must accept writes and reads through every broker within this time. {@link Pauses} is stricter with the first write. */
     private static final int HEALED_SECONDS = 60;
 
     private final ChaosPlan plan;
@@ -43,8 +43,9 @@ final class ChaosRun {
         cluster.start();
         List<Client> brokers = cluster.clients();
         createTopics(brokers.getFirst(), plan);
-        var clients = new Clients(brokers, known, file);
-        var adversary = new Adversary(cluster, known, plan.ackQuorum() - 1);
+        var pauses = new Pauses(plan.bookies() - plan.ensembleSize(), System::nanoTime);
+        var clients = new Clients(brokers, known, file, pauses);
+        var adversary = new Adversary(cluster, known, pauses, plan.ackQuorum() - 1);
         double healed;
         try (clients) {
             clients.start(plan.seed());
@@ -52,6 +53,7 @@ final class ChaosRun {
             LockSupport.parkNanos(TimeUnit.SECONDS.toNanos(plan.seconds()));
             adversary.stop();
             healed = awaitWritable(brokers);
+            pauses.violations().forEach(known::violation);
         }
         long began = System.nanoTime();
         for (Client broker : brokers) {
@@ -59,6 +61,7 @@ final class ChaosRun {
                 known.verify(slot, readAll(broker, slot));
             }
         }
+        System.out.println(pauses);
         report(clients, adversary, healed, (System.nanoTime() - began) / 1e9);
         return known.violations().isEmpty();
     }
@@ -159,7 +162,6 @@ final class ChaosRun {
                 known.checks.get());
         System.out.println("events " + adversary.events());
         clients.answers().forEach((answer, count) -> System.out.println("  " + count + " × " + answer));
-        System.out.println(clients.outages);
         System.out.printf(
                 Locale.ROOT,
                 "writable %.1f s after the last heal; all read %d times in %.1f s; violations %d%n",

@@ -7,7 +7,6 @@ import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
@@ -32,7 +31,7 @@ final class Clients implements AutoCloseable {
     private final List<Client> brokers;
     private final History known;
     private final HistoryFile file;
-    final Outages outages = new Outages();
+    private final Pauses pauses;
     final AtomicLong plain = new AtomicLong();
     final AtomicLong idempotent = new AtomicLong();
     final AtomicLong read = new AtomicLong();
@@ -43,14 +42,14 @@ final class Clients implements AutoCloseable {
     private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
     private volatile boolean stopped;
 
-    Clients(List<Client> brokers, History known, HistoryFile file) {
+    Clients(List<Client> brokers, History known, HistoryFile file, Pauses pauses) {
+        this.pauses = pauses;
         this.brokers = brokers;
         this.known = known;
         this.file = file;
     }
 
     void start(long seed) {
-        outages.begin();
         for (int slot = 0; slot < ChaosPlan.SLOTS; slot++) {
             int s = slot;
             for (int producer = 0; producer < (s == 0 ? CROWD : 1); producer++) {
@@ -147,9 +146,12 @@ final class Clients implements AutoCloseable {
                 long base = answer.number("/confirmations/0/base_offset");
                 known.acknowledged(slot, base, name);
                 plain.incrementAndGet();
-                outages.acknowledged(slot);
-            } else if (HistoryFile.refused(answer)) {
-                known.refused(name);
+                pauses.acknowledged(slot);
+            } else {
+                pauses.failed(slot, answer.status() + " " + code(answer));
+                if (HistoryFile.refused(answer)) {
+                    known.refused(name);
+                }
             }
             pause(random);
         }
@@ -194,7 +196,7 @@ final class Clients implements AutoCloseable {
                 next += batch;
                 batch = 1 + random.nextInt(3);
                 idempotent.addAndGet(names.size());
-                outages.acknowledged(slot);
+                pauses.acknowledged(slot);
             }
             pause(random);
         }
@@ -321,42 +323,6 @@ final class Clients implements AutoCloseable {
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-        }
-    }
-
-    /** How long the partitions accepted no writes. Thread-safe. */
-    static final class Outages {
-        /** Shorter pauses do not count as outages. */
-        private static final long COUNTED_NANOS = 1_000_000_000;
-
-        private final long[] last = new long[ChaosPlan.SLOTS];
-        private long longest;
-        private long total;
-        private int count;
-
-        synchronized void begin() {
-            java.util.Arrays.fill(last, System.nanoTime());
-        }
-
-        synchronized void acknowledged(int slot) {
-            long now = System.nanoTime();
-            long pause = now - last[slot];
-            last[slot] = now;
-            longest = Math.max(longest, pause);
-            if (pause > COUNTED_NANOS) {
-                total += pause;
-                count++;
-            }
-        }
-
-        @Override
-        public synchronized String toString() {
-            return String.format(
-                    Locale.ROOT,
-                    "pauses over 1 s: %d, longest %.1f s, %.1f s of each partition's time",
-                    count,
-                    longest / 1e9,
-                    total / 1e9 / ChaosPlan.SLOTS);
         }
     }
 }
