@@ -68,6 +68,24 @@ public abstract class IdempotentAppendContract extends PartitionLogContract {
     }
 
     @Test
+    void aFollowerIsStoredOnlyBehindTheMessagesOfItsOwnEpoch() {
+        PartitionLog log = create(REPLICATED);
+        MessageBatch follower = sent(2, 2).at(MessageBatch.ONLY_FOLLOWING);
+        Refusal.expect(ErrorCode.SEQUENCE_GAP, () -> log.append(follower, soon()));
+        log.append(sent(0, 1), soon());
+        Refusal.expect(ErrorCode.SEQUENCE_GAP, () -> log.append(follower, soon()));
+        log.append(sent(1, 1), soon());
+        Refusal.expect(ErrorCode.SEQUENCE_GAP, () -> log.append(follower.by(new ProducerStamp(7, 2, 2)), soon()));
+
+        assertThat(log.append(follower, soon()).baseOffset()).isEqualTo(2);
+        assertThat(log.append(follower, soon()).duplicate()).isTrue();
+        assertThat(log.append(sent(3, 2).at(MessageBatch.ONLY_FOLLOWING), soon())
+                        .baseOffset())
+                .isEqualTo(4);
+        assertThat(log.status().endOffset()).isEqualTo(5);
+    }
+
+    @Test
     void anIdempotencyKeyStoresItsBodyOnceAndRefusesAnother() {
         PartitionLog log = create(REPLICATED);
         Refusal.expect(

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param bodyLength size of the records without padding
  * @param count messages, at least 1
  * @param bodyCrc CRC32C of the records
- * @param expectedOffset the only offset at which the batch may be stored, {@link #ANY_OFFSET} or {@link #ONLY_WHOLE}
+ * @param expectedOffset the only offset at which the batch may be stored, {@link #ANY_OFFSET}, {@link #ONLY_WHOLE} or {@link #ONLY_FOLLOWING}
  * @param idempotencyKey never together with a producer, because a frame has room for one of them
  * @param compression how the store is to compress the records
  */
@@ -38,6 +38,8 @@ public record MessageBatch(
     public static final long ANY_OFFSET = -1;
     /** Any offset, but a batch whose first messages are already stored is refused instead of being cut; see {@link #without}. */
     public static final long ONLY_WHOLE = -2;
+    /** Any offset, but the batch must not be the first that the log knows of its producer's epoch. An earlier release refuses it as an offset. */
+    public static final long ONLY_FOLLOWING = -3;
 
     public MessageBatch {
         if (producer != null && idempotencyKey != null) {
@@ -111,7 +113,10 @@ public record MessageBatch(
     }
 
     public boolean mayBeStoredAt(long offset) {
-        return expectedOffset == ANY_OFFSET || expectedOffset == ONLY_WHOLE || expectedOffset == offset;
+        return expectedOffset == ANY_OFFSET
+                || expectedOffset == ONLY_WHOLE
+                || expectedOffset == ONLY_FOLLOWING
+                || expectedOffset == offset;
     }
 
     /**
@@ -145,7 +150,7 @@ public record MessageBatch(
         int at = positionOf(messages);
         int end = bodyOffset + bodyLength;
         ProducerStamp rest = producer == null ? null : producer.after(messages);
-        long restOffset = expectedOffset == ANY_OFFSET ? ANY_OFFSET : expectedOffset + messages;
+        long restOffset = expectedOffset < 0 ? expectedOffset : expectedOffset + messages;
         return new MessageBatch(
                 bytes, at, end - at, count - messages, crc(at, end), rest, restOffset, null, compression);
     }

@@ -55,6 +55,11 @@ public final class MessageBody extends HttpServletRequestWrapper implements Clos
                 WebUtils.getNativeRequest(request, MessageBody.class), "the request was not admitted");
     }
 
+    /** The user, or the inbox, whose limits the request counts against. */
+    public int userId() {
+        return userId;
+    }
+
     /** {@link #reserve} of this request, if it has such a body. */
     public static LongConsumer memoryOf(HttpServletRequest request) {
         MessageBody body = WebUtils.getNativeRequest(request, MessageBody.class);

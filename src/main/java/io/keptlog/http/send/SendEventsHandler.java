@@ -57,6 +57,7 @@ public class SendEventsHandler {
                     "keep_headers",
                     "id_from",
                     "ack",
+                    WriteHeaders.FOLLOWS,
                     DeliveryTime.AT,
                     DeliveryTime.AFTER),
             List.of(
@@ -116,6 +117,11 @@ public class SendEventsHandler {
         EventForm form = form(request, rules, records, idempotencyKey != null);
         Partitioning partitioning = partitioning(request, form.shared().key());
         WriteHeaders.requireFixed(options, partitioning, "partition_id");
+        options = WriteHeaders.withFollows(
+                options,
+                parameter(request, WriteHeaders.FOLLOWS),
+                partitioning,
+                MessageBody.of(request).userId());
         DeliveryTime time =
                 DeliveryTime.of(parameter(request, DeliveryTime.AT), parameter(request, DeliveryTime.AFTER));
         var send = new SendRequest(

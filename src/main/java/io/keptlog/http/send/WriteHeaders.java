@@ -21,6 +21,7 @@ public final class WriteHeaders {
     static final String EXPECTED_OFFSET = "Keptlog-Expected-Offset";
     public static final String DURABILITY_WANTED = "Keptlog-Durability";
 
+    static final String FOLLOWS = "follows";
     static final String ARCHIVED = "archived";
 
     private WriteHeaders() {}
@@ -113,6 +114,27 @@ public final class WriteHeaders {
                     EXPECTED_OFFSET);
         }
         return offset;
+    }
+
+    /** @param follows the parameter that says whether an earlier request of the producer may still be under way */
+    static WriteOptions withFollows(
+            WriteOptions options, @Nullable String follows, Partitioning partitioning, int userId) {
+        if (follows == null || follows.equalsIgnoreCase("false")) {
+            return options;
+        }
+        if (!follows.equalsIgnoreCase("true")) {
+            throw new KeptlogException(ErrorCode.BAD_REQUEST, "'follows' must be true or false.", FOLLOWS);
+        }
+        if (options.producer() == null
+                || !(partitioning instanceof Partitioning.PartitionId)
+                || options.expectedOffset() != MessageBatch.ANY_OFFSET) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "'follows' needs the headers of an idempotent producer and 'partition_id', and cannot be combined with "
+                            + EXPECTED_OFFSET + ".",
+                    FOLLOWS);
+        }
+        return options.following(userId);
     }
 
     /** A retry must reach the partition of the first try, and an expected offset is that of one partition. */

@@ -130,6 +130,13 @@ public final class PartitionAppends {
 
     /** @param route of an earlier batch; null lets the partitioning choose */
     private Pending send(@Nullable Route route, Partitioning partitioning, MessageBatch batch) {
+        Integer user = options.followingUser();
+        return user == null || options.producer() == null || events > 0
+                ? sendNow(route, partitioning, batch)
+                : produce.held().appendInTurn(user, options.producer(), () -> sendNow(route, partitioning, batch));
+    }
+
+    private Pending sendNow(@Nullable Route route, Partitioning partitioning, MessageBatch batch) {
         beforeAppend.run();
         MessageBatch stamped = options.applyTo(batch, events);
         return route != null

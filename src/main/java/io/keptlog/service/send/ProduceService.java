@@ -42,6 +42,7 @@ public final class ProduceService {
     private final OpenLogs openLogs;
     private final ServiceObserver observer;
     private final Duration writeTimeout;
+    private final HeldBatches held = new HeldBatches(HeldBatches.HOLD, HeldBatches.PER_USER_MAX);
     /** The next partition of each topic, by stream and topic id. The turns start again with each process. */
     private final Cache<Long, AtomicInteger> nextPartitions =
             Caffeine.newBuilder().maximumSize(BALANCED_TOPICS_MAX).build();
@@ -90,6 +91,10 @@ public final class ProduceService {
             MessageBatch batch,
             @Nullable Durability wanted) {
         return appendAnywhere(stream, topic, partitioning, batch, wanted, writeDeadline());
+    }
+
+    HeldBatches held() {
+        return held;
     }
 
     Deadline writeDeadline() {
@@ -262,6 +267,9 @@ public final class ProduceService {
                 ? new IdempotentAppend.Result(log.append(batch, deadline), Content.SAME)
                 : new IdempotentAppend(log, route, strategies.of(route.policy()), deadline).append(batch);
         Appended appended = result.appended();
+        if (batch.producer() != null) {
+            held.appended(batch.producer().producerId());
+        }
         // An idempotent producer's batch may have been partly stored before: then these are the offsets of the rest.
         int added = appended.duplicate() ? 0 : (int) (appended.endOffset() - appended.baseOffset());
         long addedBytes =

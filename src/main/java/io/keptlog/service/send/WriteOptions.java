@@ -14,13 +14,29 @@ import org.jspecify.annotations.Nullable;
  * @param archived whether the messages must also be in the archive; then the requested durability is persisted
  * @param producer the stamp of the request's first message
  * @param expectedOffset the only offset at which the first message may be stored, or {@link MessageBatch#ANY_OFFSET}
+ * @param followingUser if the request follows one of its producer that may still be under way: the user for whom it is held back
  */
 public record WriteOptions(
         boolean waits,
         @Nullable Durability wanted,
         boolean archived,
         @Nullable ProducerStamp producer,
-        long expectedOffset) {
+        long expectedOffset,
+        @Nullable Integer followingUser) {
+    public WriteOptions(
+            boolean waits,
+            @Nullable Durability wanted,
+            boolean archived,
+            @Nullable ProducerStamp producer,
+            long expectedOffset) {
+        this(waits, wanted, archived, producer, expectedOffset, null);
+    }
+
+    /** For a producer's request that is stored only behind the messages before it, and waits briefly for them. */
+    public WriteOptions following(int userId) {
+        return new WriteOptions(waits, wanted, archived, producer, MessageBatch.ONLY_FOLLOWING, userId);
+    }
+
     /** @param messagesBefore messages of the same request in earlier batches */
     public MessageBatch applyTo(MessageBatch batch, long messagesBefore) {
         MessageBatch stamped = producer == null ? batch : batch.by(producer.after(messagesBefore));

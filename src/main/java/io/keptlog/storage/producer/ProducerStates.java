@@ -64,7 +64,11 @@ public final class ProducerStates {
      */
     public ProducerVerdict decide(MessageBatch batch, long nowMicros) {
         if (batch.producer() != null) {
-            return decide(batch.producer(), batch.count(), nowMicros);
+            ProducerVerdict verdict = decide(batch.producer(), batch.count(), nowMicros);
+            if (verdict.isNew() && batch.expectedOffset() == MessageBatch.ONLY_FOLLOWING) {
+                requireKnown(batch.producer(), nowMicros);
+            }
+            return verdict;
         }
         return batch.idempotencyKey() == null
                 ? ProducerVerdict.NEW
@@ -87,6 +91,18 @@ public final class ProducerStates {
             throw fenced(stamp, known);
         }
         return age > 0 ? ProducerVerdict.NEW : known.decide(stamp.sequence(), count);
+    }
+
+    private void requireKnown(ProducerStamp stamp, long nowMicros) {
+        ProducerState known = states.get(stamp.producerId());
+        if (known == null || expired(known, nowMicros) || known.epoch() != stamp.epoch()) {
+            throw new KeptlogException(
+                    ErrorCode.SEQUENCE_GAP,
+                    "Sequence " + Long.toUnsignedString(stamp.sequence()) + " of producer "
+                            + Long.toUnsignedString(stamp.producerId())
+                            + " is to follow earlier messages, but the partition has none of this epoch. Nothing was stored.",
+                    "Keptlog-Producer-Sequence");
+        }
     }
 
     /** Call this for every frame of the log, in order. Frames without a producer or an idempotency key change nothing. */

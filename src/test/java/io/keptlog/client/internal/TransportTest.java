@@ -231,6 +231,33 @@ class TransportTest {
         }
     }
 
+    @Test
+    void aMutatedReplyIsAnAnswerOrAnIoException() {
+        List<String> replies = List.of(
+                OK,
+                "HTTP/1.1 100 \r\n\r\nHTTP/1.1 200\r\nTransfer-Encoding: chunked\r\n\r\n2;e\r\nok\r\n0\r\nT: 1\r\n\r\n");
+        String alphabet = "\r\n\r\n :;,+-0129fx\0\377";
+        var random = new Random(3);
+        int answers = 0;
+        int refusals = 0;
+        for (int i = 0; i < 5_000; i++) {
+            var reply = new StringBuilder(replies.get(i % 2));
+            for (int changes = 1 + random.nextInt(4); changes > 0; changes--) {
+                int at = random.nextInt(reply.length());
+                String other = alphabet.substring(random.nextInt(alphabet.length()));
+                reply.replace(at, at + random.nextInt(3), other.substring(0, random.nextInt(2)));
+            }
+            try {
+                Answer answer = new ReplyReader(inPieces(reply.toString(), random)).read("GET");
+                assertThat(answer.body()).hasSizeLessThan(reply.length());
+                answers++;
+            } catch (IOException e) {
+                refusals++;
+            }
+        }
+        assertThat(Math.min(answers, refusals)).isGreaterThan(500);
+    }
+
     private static InputStream inPieces(String text, Random random) {
         return new ByteArrayInputStream(text.getBytes(ISO_8859_1)) {
             @Override

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import io.keptlog.client.Flight.Attempt;
+import io.keptlog.client.Flight.Result;
 import io.keptlog.client.internal.Answer;
 import io.keptlog.client.internal.Backoff;
-import io.keptlog.client.internal.Request;
 import io.keptlog.client.internal.Retry;
 import io.keptlog.client.internal.Sequence;
 import io.keptlog.client.internal.ServerRefused;
@@ -11,7 +12,10 @@ import java.io.IOException;
 import java.lang.System.Logger.Level;
 import java.net.HttpURLConnection;
 import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -22,12 +26,17 @@ import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
 /**
- * Sends the queue of one partition, one request at a time; what arrives meanwhile is the next batch. Runs on one thread at a time.
- * <p>A batch that may have been stored is repeated exactly as it was, under the same sequence numbers, until the server decides. Whenever
- * messages fail, the numbers start again in a new epoch, so that a request that is still on its way cannot land behind later messages.
+ * Sends the queue of one partition. What arrives during a request is the next batch, and a large one leaves without waiting for the reply: it
+ * <em>follows</em>, and the server stores it only behind the batch before it. Each request has a thread. All else happens under this object's
+ * lock, also the completion of futures.
+ * <p>After a failure, the sender lets all requests end and then sends one at a time. A batch that may have been stored is repeated exactly as it
+ * was, under the same sequence numbers, until the server decides. Whenever messages fail, the numbers start again in a new epoch, so that a
+ * request that is still on its way cannot land behind later messages.
  */
 final class PartitionSender implements Runnable {
     private static final int BATCH_MESSAGES_MAX = 10_000;
+    /** A smaller batch waits for the reply, and grows meanwhile. */
+    private static final int FOLLOW_FROM_BYTES = 256 << 10;
     /** During a long pause the sender looks this often for messages that are past their deadline. */
     private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
@@ -39,27 +48,36 @@ final class PartitionSender implements Runnable {
     private final SendQueue queue;
     private final ObjLongConsumer<Answer> answers;
     private final Backoff backoff = new Backoff();
+    /** Oldest first. While no request is under way, all of them are in doubt, and their oldest messages may have expired already. */
+    private final Deque<Flight> flights = new ArrayDeque<>();
+    /** Its next number is that of the oldest flight. */
     private Sequence sequence = new Sequence();
+    /** A request that was given up may still arrive with numbers beyond the flights, so no new batch may lead up to them. */
+    private boolean epochIsSpent;
+
+    private int underWay;
     private int batchBytes;
     /** Less than the maximum while the sender looks for the message that spoils a batch. */
     private int batchMessages = BATCH_MESSAGES_MAX;
-    /** The batch to repeat, or none. Its oldest messages may have expired already. */
-    private List<Pending> inDoubt = List.of();
 
     private long notBeforeNanos = System.nanoTime();
+    private long oneAtATimeUntilNanos = notBeforeNanos;
     private @Nullable IOException lastFailure;
 
     /**
      * What all senders of a producer use.
      *
      * @param headers of every request
+     * @param oneAtATime for how long no batch follows another after a failure
      */
     record Shared(
             Connection connection,
             SenderThreads threads,
             Semaphore buffer,
             Map<String, String> headers,
-            int batchBytes) {}
+            int batchBytes,
+            int requestsPerPartition,
+            Duration oneAtATime) {}
 
     /** @param answers sees every response, with the System.nanoTime at which its request began */
     PartitionSender(Shared shared, SendForm form, String topicPath, int partition, ObjLongConsumer<Answer> answers) {
@@ -85,15 +103,68 @@ final class PartitionSender implements Runnable {
 
     @Override
     public void run() {
-        while (!queue.releaseIfEmpty()) {
+        try {
+            Attempt attempt = next(null);
+            while (attempt != null) {
+                attempt = next(send(attempt));
+            }
+        } catch (InterruptedException closed) {
+            queue.abort();
+        }
+    }
+
+    private Result send(Attempt attempt) throws InterruptedException {
+        long askedNanos = System.nanoTime();
+        Answer answer = null;
+        try {
+            shared.threads().requestBegins(askedNanos);
+            answer = form.send(
+                    shared.connection()::send,
+                    attempt.target(),
+                    attempt.headers(),
+                    attempt.flight().batch,
+                    attempt.timeout());
+            JsonNode confirmation = answer.json().path("confirmations").path(0);
+            if (!confirmation.has("end_offset")) {
+                throw new IOException("The reply has no confirmation. Is this the address of a Keptlog server?");
+            }
+            return new Result(attempt, askedNanos, answer, confirmation, null);
+        } catch (IOException | RuntimeException | Error e) {
+            return new Result(
+                    attempt,
+                    askedNanos,
+                    e instanceof ServerRefused refused ? refused.answer() : answer,
+                    Answer.NOTHING,
+                    e);
+        } finally {
+            shared.threads().requestEnded();
+        }
+    }
+
+    /** Takes in the result of this thread's request, and returns its next one, or null if the thread is free. */
+    private synchronized @Nullable Attempt next(@Nullable Result ended) {
+        for (Result result = ended; ; result = null) {
+            boolean yields = false;
             try {
-                step();
-            } catch (InterruptedException closed) {
-                queue.abort();
-                return;
+                if (result != null) {
+                    takeIn(result);
+                    yields = shared.threads().othersWait();
+                }
+                Attempt attempt = yields ? null : underWay == 0 ? oldest() : follower();
+                if (attempt != null) {
+                    inviteFollower();
+                    underWay++;
+                    return attempt;
+                }
+                if (underWay > 0) {
+                    inviteFollower();
+                }
             } catch (RuntimeException | Error e) {
                 // Without a result, the callers would wait for ever.
-                fail(Math.max(1, queue.exposed()), new KeptlogException("client_error", 0, e.toString(), e));
+                crashed(e);
+            }
+            if (queue.senderLeaves()) {
+                return null;
             }
             long pauseNanos = notBeforeNanos - System.nanoTime();
             if (pauseNanos > 0) {
@@ -101,41 +172,79 @@ final class PartitionSender implements Runnable {
                 CompletableFuture.delayedExecutor(
                                 Math.min(pauseNanos, LOOK_NANOS), TimeUnit.NANOSECONDS, shared.threads())
                         .execute(this);
-                return;
+                return null;
             }
-            if (shared.threads().othersWait()) {
+            if (yields) {
                 shared.threads().execute(this);
-                return;
+                return null;
             }
         }
     }
 
-    private void step() throws InterruptedException {
+    private @Nullable Attempt oldest() {
         expire();
         if (System.nanoTime() - notBeforeNanos < 0) {
-            return;
+            return null;
         }
-        List<Pending> batch = inDoubt.isEmpty() ? queue.expose(batchMessages, batchBytes) : inDoubt;
+        if (flights.isEmpty()) {
+            List<Pending> batch = queue.expose(batchMessages, batchBytes);
+            if (batch.isEmpty()) {
+                return null;
+            }
+            if (epochIsSpent) {
+                restart();
+            }
+            flights.add(new Flight(batch));
+        }
+        return attempt(flights.getFirst(), 0);
+    }
+
+    private @Nullable Attempt follower() {
+        if (!mayBeFollowed() || !queue.hasFollower(followFromBytes())) {
+            return null;
+        }
+        int ahead = messagesInFlights();
+        List<Pending> batch = queue.expose(batchMessages, batchBytes);
         if (batch.isEmpty()) {
-            return;
+            return null;
         }
-        long askedNanos = System.nanoTime();
-        try {
-            Answer answer = send(batch, askedNanos);
-            answers.accept(answer, askedNanos);
-            confirm(batch, answer.json().path("confirmations").path(0));
-        } catch (IOException e) {
-            failed(batch, e, askedNanos);
+        flights.add(new Flight(batch));
+        return attempt(flights.getLast(), ahead);
+    }
+
+    private void inviteFollower() {
+        if (mayBeFollowed() && queue.invite(followFromBytes())) {
+            shared.threads().execute(this);
         }
     }
 
-    private Answer send(Request request, long nowNanos) throws IOException, InterruptedException {
-        shared.threads().requestBegins(nowNanos);
-        try {
-            return shared.connection().send(request);
-        } finally {
-            shared.threads().requestEnded();
+    private int followFromBytes() {
+        return Math.min(batchBytes, FOLLOW_FROM_BYTES);
+    }
+
+    private boolean mayBeFollowed() {
+        long nowNanos = System.nanoTime();
+        if (flights.isEmpty()
+                || flights.size() >= shared.requestsPerPartition()
+                || nowNanos - oneAtATimeUntilNanos < 0
+                || batchMessages < BATCH_MESSAGES_MAX) {
+            return false;
         }
+        for (Flight flight : flights) {
+            // Messages expire only while no request is under way.
+            if (!flight.isSmooth() || !flight.isNumbered() || nowNanos - flight.last().deadlineNanos >= 0) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private int messagesInFlights() {
+        int messages = 0;
+        for (Flight flight : flights) {
+            messages += flight.batch.size();
+        }
+        return messages;
     }
 
     private void expire() {
@@ -146,33 +255,62 @@ final class PartitionSender implements Runnable {
         String last = lastFailure == null ? "" : " The last failure was: " + lastFailure.getMessage();
         var timeout = new KeptlogException("timeout", 0, "The delivery timeout has passed." + last, lastFailure);
         if (expired < queue.exposed()) {
-            // The rest of the batch can only be repeated together with these.
+            // The rest of the flights can only be repeated together with these.
             queue.fail(expired, timeout);
         } else {
             fail(expired, timeout);
         }
     }
 
-    private Answer send(List<Pending> batch, long nowNanos) throws IOException, InterruptedException {
+    /** @param ahead messages of the flights before this one */
+    private Attempt attempt(Flight flight, int ahead) {
         Map<String, String> headers = new HashMap<>(shared.headers());
-        Pending first = batch.get(0);
-        if (first.idempotencyKey == null) {
-            sequence.stamp(headers);
+        Pending first = flight.first();
+        if (flight.isNumbered()) {
+            sequence.stamp(headers, ahead);
         } else {
             // The server removes the quotes, which keep spaces and quotes at the ends of the key.
             headers.put("Idempotency-Key", '"' + first.idempotencyKey + '"');
         }
         // Only the server finds the first try of an idempotency key after partitions were added.
-        String target = first.idempotencyKey == null || first.namesPartition ? path : eventsPath;
-        long leftNanos = batch.get(batch.size() - 1).deadlineNanos - System.nanoTime();
+        String target = flight.isNumbered() || first.namesPartition ? path : eventsPath;
+        long leftNanos = flights.getLast().last().deadlineNanos - System.nanoTime();
         long timeoutNanos = Math.min(shared.connection().requestTimeout().toNanos(), Math.max(leftNanos, LOOK_NANOS));
-        return form.send(request -> send(request, nowNanos), target, headers, batch, Duration.ofNanos(timeoutNanos));
+        // A server before 0.2.0 refuses the parameter, as it does every unknown one.
+        return new Attempt(
+                flight,
+                ahead > 0 ? target + "&follows=true" : target,
+                headers,
+                Duration.ofNanos(timeoutNanos),
+                ahead > 0);
     }
 
-    private void confirm(List<Pending> batch, JsonNode confirmation) throws IOException {
-        if (!confirmation.has("end_offset")) {
-            throw new IOException("The reply has no confirmation. Is this the address of a Keptlog server?");
+    private void takeIn(Result result) {
+        underWay--;
+        Flight flight = result.attempt().flight();
+        if (!flights.contains(flight)) {
+            // Its messages have failed meanwhile.
+            return;
         }
+        flight.result = result;
+        if (result.answer() != null) {
+            answers.accept(result.answer(), result.askedNanos());
+        }
+        while (!flights.isEmpty()) {
+            Result oldest = flights.getFirst().result;
+            if (oldest == null || (oldest.failure() != null && underWay > 0)) {
+                return;
+            } else if (oldest.failure() == null) {
+                confirm(oldest.confirmation());
+            } else if (oldest.failure() instanceof IOException failure) {
+                failed(oldest.attempt(), failure);
+            } else {
+                crashed(oldest.failure());
+            }
+        }
+    }
+
+    private void confirm(JsonNode confirmation) {
         if (confirmation.path("content_differs").asBoolean(false)) {
             fail(
                     queue.exposed(),
@@ -180,14 +318,15 @@ final class PartitionSender implements Runnable {
                             "sequence_reused", 0, "The server has other messages under the same numbers.", null));
             return;
         }
-        sequence.advance(batch.get(0).idempotencyKey == null ? batch.size() : 0);
-        inDoubt = List.of();
+        Flight flight = flights.removeFirst();
+        sequence.advance(flight.isNumbered() ? flight.batch.size() : 0);
         lastFailure = null;
         batchMessages = Math.min(BATCH_MESSAGES_MAX, 2 * batchMessages);
         backoff.reset();
         long end = confirmation.path("end_offset").asLong();
-        boolean exact = end - confirmation.path("base_offset").asLong() == batch.size();
+        boolean exact = end - confirmation.path("base_offset").asLong() == flight.batch.size();
         queue.confirm(
+                messagesInFlights(),
                 new Receipt.Batch(
                         confirmation.path("partition_id").asInt(partition),
                         Durability.of(confirmation.path("durability")),
@@ -196,24 +335,39 @@ final class PartitionSender implements Runnable {
                 exact ? end : -1);
     }
 
-    private void failed(List<Pending> batch, IOException failure, long askedNanos) {
+    /** The oldest flight has failed, and no request is under way. */
+    private void failed(Attempt attempt, IOException failure) {
         lastFailure = failure;
-        int unfinished = queue.exposed();
-        if (!Connection.changedNothing(failure)) {
-            inDoubt = batch;
-        } else if (inDoubt.isEmpty()) {
-            queue.unexpose();
-        }
-        if (failure instanceof ServerRefused refused) {
-            answers.accept(refused.answer(), askedNanos);
-            if (renumbered(refused) || divided(batch, refused)) {
-                return;
-            }
+        oneAtATimeUntilNanos = System.nanoTime() + shared.oneAtATime().toNanos();
+        keepOnlyFlightsInDoubt();
+        Flight flight = attempt.flight();
+        if (!attempt.follows()
+                && failure instanceof ServerRefused refused
+                && (renumbered(flight, refused) || divided(flight, refused))) {
+            return;
         }
         if (Retry.isTransient(failure)) {
             pause(failure);
-        } else {
-            fail(unfinished, KeptlogException.of(failure));
+        } else if (!attempt.follows()) {
+            // A follower may only have come too early, so its next attempt decides.
+            fail(flight.inDoubt ? queue.exposed() : flight.batch.size(), KeptlogException.of(failure));
+        }
+    }
+
+    /** A batch that is certainly not stored goes back into the queue, and so do those behind it, which cannot be stored without it. */
+    private void keepOnlyFlightsInDoubt() {
+        boolean behindAGap = false;
+        for (Iterator<Flight> all = flights.iterator(); all.hasNext(); ) {
+            Flight flight = all.next();
+            // A confirmation behind a failure is asked for again, because the server may have lost both since.
+            flight.inDoubt |= flight.result != null && !flight.result.changedNothing();
+            flight.result = null;
+            behindAGap |= !flight.inDoubt;
+            if (behindAGap) {
+                epochIsSpent |= flight.inDoubt;
+                queue.unexpose(flight.batch.size());
+                all.remove();
+            }
         }
     }
 
@@ -221,13 +375,13 @@ final class PartitionSender implements Runnable {
         notBeforeNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(backoff.nextMillis(failure));
     }
 
-    /** Whether the batch is certainly not in the log, and can go again under other numbers. */
-    private boolean renumbered(ServerRefused refused) {
+    /** Whether no flight is in the log, so that all can go again under other numbers. */
+    private boolean renumbered(Flight oldest, ServerRefused refused) {
         if (refused.isCode("producer_fenced")) {
             // Somebody else writes under this id.
             sequence = new Sequence();
             pause(refused);
-            return inDoubt.isEmpty();
+            return !oldest.inDoubt;
         }
         long lost = sequence.next() - refused.error().path("expected_sequence").asLong(Long.MAX_VALUE);
         if (!refused.isCode("sequence_gap") || lost <= 0) {
@@ -237,31 +391,39 @@ final class PartitionSender implements Runnable {
                 Level.WARNING,
                 "The server has lost messages that it had confirmed, by a power failure or a restore: messages=" + lost
                         + " path=" + path);
-        sequence.restart();
-        inDoubt = List.of();
-        queue.unexpose();
+        restart();
+        queue.unexpose(queue.exposed());
         return true;
     }
 
     /** Whether smaller batches may pass, so that one bad message does not take the others along. */
-    private boolean divided(List<Pending> batch, ServerRefused refused) {
-        if (batch.size() == 1 || !inDoubt.isEmpty()) {
+    private boolean divided(Flight oldest, ServerRefused refused) {
+        if (oldest.batch.size() == 1 || oldest.inDoubt) {
             return false;
         }
         if (refused.status() == HttpURLConnection.HTTP_ENTITY_TOO_LARGE) {
-            batchBytes = batch.stream().mapToInt(Pending::bodyBytes).sum() / 2;
+            batchBytes = oldest.batch.stream().mapToInt(Pending::bodyBytes).sum() / 2;
             return true;
         }
         if (refused.error().path("field").asString("").startsWith("events[")) {
-            batchMessages = batch.size() / 2;
+            batchMessages = oldest.batch.size() / 2;
             return true;
         }
         return false;
     }
 
+    private void crashed(Throwable why) {
+        fail(Math.max(1, queue.exposed()), new KeptlogException("client_error", 0, why.toString(), why));
+    }
+
     private void fail(int messages, KeptlogException why) {
-        sequence.restart();
-        inDoubt = List.of();
+        restart();
         queue.fail(messages, why);
+    }
+
+    private void restart() {
+        sequence.restart();
+        epochIsSpent = false;
+        flights.clear();
     }
 }

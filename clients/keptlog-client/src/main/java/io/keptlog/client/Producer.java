@@ -14,8 +14,8 @@ import java.util.stream.Stream;
 
 /**
  * Sends messages to any topic. Thread-safe, and fastest when all threads share one.
- * <p>A lone message leaves at once; messages that arrive while a request is under way form the next batch. The producer retries by itself,
- * without duplicates, and keeps the order of each partition. Messages without a key are spread over the partitions.
+ * <p>A lone message leaves at once; messages that arrive while a request is under way form the next batch, and a large batch leaves
+ * without waiting for the reply. The producer retries by itself, without duplicates, and keeps the order of each partition. Messages without a key are spread over the partitions.
  * <p>Futures complete on the producer's threads, in the order of each partition. A callback must not wait for another receipt; use an
  * {@code Async} method of the future for slow work. Cancelling a future does not take its message back.
  */
@@ -41,7 +41,13 @@ public final class Producer implements AutoCloseable {
             headers.put("Keptlog-Durability", settings.durability.wireName());
         }
         shared = new PartitionSender.Shared(
-                settings.connection, pool, new Semaphore(bufferBytes, true), Map.copyOf(headers), settings.batchBytes);
+                settings.connection,
+                pool,
+                new Semaphore(bufferBytes, true),
+                Map.copyOf(headers),
+                settings.batchBytes,
+                settings.requestsPerPartition,
+                settings.oneAtATime);
     }
 
     /**
@@ -179,6 +185,8 @@ public final class Producer implements AutoCloseable {
         private final Connection connection;
         private int bufferBytes = 32 << 20;
         private int batchBytes = 1 << 20;
+        private int requestsPerPartition = 4;
+        private Duration oneAtATime = Duration.ofSeconds(30);
         private Duration maxBlock = Duration.ofSeconds(60);
         private Duration deliveryTimeout = Duration.ofMinutes(2);
         private Durability durability = Durability.REPLICATED;
@@ -196,6 +204,19 @@ public final class Producer implements AutoCloseable {
         /** The longest request; a larger message goes alone. The default is 1 MiB. The producer lowers it if the server accepts less. */
         public Builder batchBytes(int bytes) {
             batchBytes = Require.between(bytes, 1, 1 << 30, "batchBytes");
+            return this;
+        }
+
+        /** How many requests may be under way for one partition, from 1 to 5. Any number keeps the order. The default is 4. */
+        public Builder requestsPerPartition(int requests) {
+            // A partition can repeat a producer's last five confirmations.
+            requestsPerPartition = Require.between(requests, 1, 5, "requestsPerPartition");
+            return this;
+        }
+
+        /** For how long a partition has only one request under way after a failure. */
+        Builder oneAtATime(Duration time) {
+            oneAtATime = time;
             return this;
         }
 

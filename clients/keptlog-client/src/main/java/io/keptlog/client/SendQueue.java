@@ -10,8 +10,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * The messages for one partition that have no result yet, oldest first. Any thread adds; one sender at a time looks at the oldest and finishes
- * them, so results come in the order of the messages. Futures complete outside the lock.
+ * The messages for one partition that have no result yet, oldest first. Any thread adds; one sender at a time exposes and finishes the
+ * oldest, so results come in the order of the messages. Futures complete outside the lock.
  */
 final class SendQueue {
     /** A queue grows only while it holds at most so many times the free part of the buffer, so stalled partitions leave room for the others. */
@@ -20,14 +20,18 @@ final class SendQueue {
     private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
     private final Semaphore buffer;
-    private final Deque<Pending> messages = new ArrayDeque<>();
+    /** The oldest messages, which may have reached the server. */
+    private final Deque<Pending> exposed = new ArrayDeque<>();
+
+    private final Deque<Pending> unsent = new ArrayDeque<>();
     private final AtomicLong heldBytes = new AtomicLong();
-    /** How many of the oldest messages may have reached the server. */
-    private int exposed;
+    private long unsentBytes;
+    /** With so many unsent bytes, another sender starts. */
+    private long invitedFromBytes = Long.MAX_VALUE;
 
     private long added;
     private long finished;
-    private boolean hasSender;
+    private int senders;
     private boolean aborted;
 
     /** @param buffer gets the bytes of finished messages back */
@@ -59,12 +63,11 @@ final class SendQueue {
     boolean add(Pending message) {
         synchronized (this) {
             if (!aborted) {
-                messages.add(message);
+                unsent.add(message);
+                unsentBytes += message.bodyBytes();
                 heldBytes.addAndGet(message.bufferBytes());
                 added++;
-                boolean start = !hasSender;
-                hasSender = true;
-                return start;
+                return startsSender();
             }
         }
         buffer.release(message.bufferBytes());
@@ -72,42 +75,73 @@ final class SendQueue {
         return false;
     }
 
-    /** If this returns true, the sender must end. */
-    synchronized boolean releaseIfEmpty() {
-        hasSender = !messages.isEmpty();
-        return !hasSender;
+    /** Asks for one more sender, as soon as there is a follower of so many bytes. Returns whether the caller must start it now. */
+    synchronized boolean invite(int bytes) {
+        invitedFromBytes = bytes;
+        return startsSender();
     }
 
-    /** The oldest messages, for a request: at least one if there is any. One with an idempotency key goes alone. They stay in the queue. */
-    synchronized List<Pending> expose(int messagesMax, int bytesMax) {
-        List<Pending> batch = new ArrayList<>(Math.min(messagesMax, messages.size()));
-        long bytes = 0;
-        for (Pending message : messages) {
-            bytes += message.bodyBytes();
-            boolean goesAlone = message.idempotencyKey != null;
-            if (batch.size() == messagesMax || ((bytes > bytesMax || goesAlone) && !batch.isEmpty())) {
-                break;
-            }
-            batch.add(message);
-            if (goesAlone) {
-                break;
-            }
+    private boolean startsSender() {
+        if (senders > 0 && !hasFollower(invitedFromBytes)) {
+            return false;
         }
-        exposed = batch.size();
+        invitedFromBytes = Long.MAX_VALUE;
+        senders++;
+        return true;
+    }
+
+    /** Whether so many bytes are unsent, and the next batch has sequence numbers. */
+    synchronized boolean hasFollower(long bytes) {
+        return unsentBytes >= bytes && !unsent.isEmpty() && unsent.getFirst().idempotencyKey == null;
+    }
+
+    /** If this returns true, the sender must end. The last one stays while there are messages. */
+    synchronized boolean senderLeaves() {
+        if (senders == 1 && !(exposed.isEmpty() && unsent.isEmpty())) {
+            return false;
+        }
+        senders--;
+        return true;
+    }
+
+    /** The oldest unsent messages, for a request: at least one if there is any. One with an idempotency key goes alone. They stay in the queue. */
+    synchronized List<Pending> expose(int messagesMax, int bytesMax) {
+        List<Pending> batch = new ArrayList<>(Math.min(messagesMax, unsent.size()));
+        long bytes = 0;
+        boolean alone = false;
+        while (!alone && batch.size() < messagesMax && !unsent.isEmpty()) {
+            Pending message = unsent.getFirst();
+            alone = message.idempotencyKey != null;
+            if (!batch.isEmpty() && (alone || bytes + message.bodyBytes() > bytesMax)) {
+                break;
+            }
+            bytes += message.bodyBytes();
+            batch.add(message);
+            exposed.add(unsent.remove());
+        }
+        unsentBytes -= bytes;
         return batch;
     }
 
-    /** The server has stored none of the exposed messages. */
-    synchronized void unexpose() {
-        exposed = 0;
+    /** The server has not stored so many of the newest exposed messages. */
+    synchronized void unexpose(int count) {
+        for (int i = 0; i < count && !exposed.isEmpty(); i++) {
+            unsent.addFirst(exposed.removeLast());
+            unsentBytes += unsent.getFirst().bodyBytes();
+        }
     }
 
     synchronized int exposed() {
-        return exposed;
+        return exposed.size();
     }
 
     /** How many of the oldest messages are past their deadline. */
     synchronized int expired(long nowNanos) {
+        int count = expired(exposed, nowNanos);
+        return count < exposed.size() ? count : count + expired(unsent, nowNanos);
+    }
+
+    private static int expired(Deque<Pending> messages, long nowNanos) {
         int count = 0;
         for (Pending message : messages) {
             if (nowNanos - message.deadlineNanos < 0) {
@@ -118,11 +152,11 @@ final class SendQueue {
         return count;
     }
 
-    /** Confirms the exposed messages. The last of them is the one before {@code endOffset}, or that is -1. */
-    void confirm(Receipt.Batch receipt, long endOffset) {
+    /** Confirms the exposed messages but the {@code later} newest. The last of them is the one before {@code endOffset}, or that is -1. */
+    void confirm(int later, Receipt.Batch receipt, long endOffset) {
         List<Pending> done;
         synchronized (this) {
-            done = remove(exposed);
+            done = remove(Math.max(0, exposed.size() - later));
         }
         for (int i = 0; i < done.size(); i++) {
             done.get(i).future.complete(new Receipt(receipt, endOffset < 0 ? -1 : endOffset - done.size() + i));
@@ -135,7 +169,7 @@ final class SendQueue {
         int unknown;
         List<Pending> done;
         synchronized (this) {
-            unknown = exposed;
+            unknown = exposed.size();
             done = remove(count);
         }
         var maybe = new SendException(SendException.Outcome.UNKNOWN, why);
@@ -157,14 +191,18 @@ final class SendQueue {
     }
 
     private List<Pending> remove(int count) {
-        List<Pending> removed = new ArrayList<>(Math.min(count, messages.size()));
+        int removable = Math.min(count, exposed.size() + unsent.size());
+        List<Pending> removed = new ArrayList<>(removable);
         int bytes = 0;
-        while (removed.size() < count && !messages.isEmpty()) {
-            Pending message = messages.remove();
+        while (removed.size() < removable) {
+            Pending message = exposed.poll();
+            if (message == null) {
+                message = unsent.remove();
+                unsentBytes -= message.bodyBytes();
+            }
             bytes += message.bufferBytes();
             removed.add(message);
         }
-        exposed = Math.max(0, exposed - removed.size());
         heldBytes.addAndGet(-bytes);
         buffer.release(bytes);
         return removed;

@@ -12,9 +12,14 @@ public final class Sequence {
 
     /** Adds the headers for a request that starts with the next message. */
     public void stamp(Map<String, String> headers) {
+        stamp(headers, 0);
+    }
+
+    /** The same for a request that starts so many messages later. */
+    public void stamp(Map<String, String> headers, long ahead) {
         headers.put("Keptlog-Producer-Id", id);
         headers.put("Keptlog-Producer-Epoch", Integer.toUnsignedString(epoch));
-        headers.put("Keptlog-Producer-Sequence", Long.toString(next));
+        headers.put("Keptlog-Producer-Sequence", Long.toString(next + ahead));
     }
 
     public void advance(long storedMessages) {

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import io.keptlog.client.internal.Answer;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
+
+/** A batch that may have reached the server, and what is known about it. The lock of its {@link PartitionSender} guards it. */
+final class Flight {
+    final List<Pending> batch;
+    /** Whether an earlier attempt may have been stored, or may still arrive. */
+    boolean inDoubt;
+    /** Of the last attempt; null while that is under way, and while the batch waits for its next one. */
+    @Nullable
+    Result result;
+
+    /**
+     * One request for the batch.
+     *
+     * @param follows whether the batch before it had no confirmation yet
+     */
+    record Attempt(Flight flight, String target, Map<String, String> headers, Duration timeout, boolean follows) {}
+
+    /**
+     * How an attempt has ended.
+     *
+     * @param askedNanos the System.nanoTime at which it began
+     * @param answer null if none came
+     * @param failure null if there is a confirmation; an IOException unless the client itself has failed
+     */
+    record Result(
+            Attempt attempt,
+            long askedNanos,
+            @Nullable Answer answer,
+            JsonNode confirmation,
+            @Nullable Throwable failure) {
+        boolean changedNothing() {
+            return failure instanceof IOException known && Connection.changedNothing(known);
+        }
+    }
+
+    Flight(List<Pending> batch) {
+        this.batch = batch;
+    }
+
+    Pending first() {
+        return batch.get(0);
+    }
+
+    Pending last() {
+        return batch.get(batch.size() - 1);
+    }
+
+    boolean isNumbered() {
+        return first().idempotencyKey == null;
+    }
+
+    /** Whether nothing has gone wrong with it so far. */
+    boolean isSmooth() {
+        return !inDoubt && (result == null || result.failure() == null);
+    }
+}
