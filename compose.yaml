@@ -107,6 +107,10 @@ services:
       KEPTLOG_CLUSTER_ADVERTISED_ADDRESS: 127.0.0.1:3001
       KEPTLOG_CLUSTER_PEER_HOST: broker-1
       KEPTLOG_CLUSTER_PEER_PORT: "3100"
+      # For a backup (docs/backup.md), run 'keptlog archive init' once, and remove the comment signs. All brokers must reach the same archive.
+      # KEPTLOG_ARCHIVE_URL: s3://bucket/keptlog?region=eu-central-1
+      # AWS_ACCESS_KEY_ID: ${AWS_ACCESS_KEY_ID:?set it}
+      # AWS_SECRET_ACCESS_KEY: ${AWS_SECRET_ACCESS_KEY:?set it}
     mem_limit: 1g
     cap_drop:
       - ALL

@@ -371,6 +371,11 @@ spec:
             - {name: KEPTLOG_CLUSTER_ADVERTISED_ADDRESS, value: "$(POD_NAME).broker:3000"}
             - {name: KEPTLOG_CLUSTER_PEER_HOST, value: $(POD_IP)}
             - {name: KEPTLOG_CLUSTER_PEER_PORT, value: "3100"}
+            # For a backup (docs/backup.md), run 'keptlog archive init' once, give the pods the store's credentials, and remove the comment signs.
+            # The risk of "restore": any empty cluster with these settings takes the archive over and fences the running one, also a copy in
+            # another namespace. With the default, "refuse", its brokers do not start. For a large restore, raise the startup probe's threshold.
+            # - {name: KEPTLOG_ARCHIVE_URL, value: "s3://bucket/keptlog?region=eu-central-1"}
+            # - {name: KEPTLOG_ARCHIVE_ON_EMPTY, value: restore}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
