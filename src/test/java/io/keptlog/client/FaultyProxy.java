@@ -16,6 +16,7 @@ import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
@@ -91,6 +92,16 @@ final class FaultyProxy implements AutoCloseable {
     }
 
     HttpResponse<byte[]> forward(HttpExchange exchange, byte[] body) throws IOException, InterruptedException {
+        return forward(exchange, body, Map.of());
+    }
+
+    /** The server gets the request with this header, in place of the client's. */
+    Fault withHeader(String name, String value) {
+        return (exchange, body) -> relay(exchange, forward(exchange, body, Map.of(name, value)));
+    }
+
+    private HttpResponse<byte[]> forward(HttpExchange exchange, byte[] body, Map<String, String> changed)
+            throws IOException, InterruptedException {
         var request = HttpRequest.newBuilder(URI.create(target + exchange.getRequestURI()))
                 .method(exchange.getRequestMethod(), BodyPublishers.ofByteArray(body));
         exchange.getRequestHeaders().forEach((name, values) -> {
@@ -98,6 +109,7 @@ final class FaultyProxy implements AutoCloseable {
                 request.header(name, values.getFirst());
             }
         });
+        changed.forEach(request::setHeader);
         return http.send(request.build(), BodyHandlers.ofByteArray());
     }
 
