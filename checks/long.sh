@@ -28,8 +28,8 @@ try mvn -B -ntp -Pci verify -Dtest=ClaimHistoryTest -Dclaims.histories=$((minute
 try mvn -B -ntp -Pci verify -Dtest=RestoreTest -Dkeptlog.stride=1 -Dit.test=ArchiveIT -Darchive.jobs=5000
 try checks/chaos.sh $((minutes * 60)) 3/3/2
 try FUZZ_SECONDS=$((minutes * 60)) checks/contract.sh
-# Each of six properties runs for so long.
-try mvn -B -ntp -Pquick test -Dtest=EventCursorPropertyTest,EventSplittingPropertyTest -Dkeptlog.fuzz.seconds=$((minutes * 2))
+# Each of eleven properties runs for so long.
+try mvn -B -ntp -Pquick test -Dtest=EventCursorPropertyTest,EventSplittingPropertyTest,BinaryFormPropertyTest -Dkeptlog.fuzz.seconds=$((minutes * 2))
 try bench/scale.sh -Dit.test=ManyPartitionsIT,UnpluggedBookieIT
 try bench/handover.sh
 try checks/attacks.py

@@ -123,7 +123,7 @@ class BinaryFormPropertyTest {
                 assertThat(described(binary.events())).isEqualTo(described(json.events()));
                 assertThat(binary.eventCount()).isEqualTo(json.eventCount());
                 assertThat(Gap.allOf(binary.json())).isEqualTo(Gap.allOf(json.json()));
-                assertThat(binary.json().path("cursor").asString()).isEqualTo(page.cursor());
+                assertThat(binary.cursor()).isEqualTo(page.cursor());
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
@@ -392,11 +392,11 @@ class BinaryFormPropertyTest {
         var codecs = EnumSet.allOf(StoredCompression.class);
         var out = new ByteArrayOutputStream();
         try {
-            new RecordsWriter(pool).writePage(page, codecs, out);
+            new RecordsWriter(pool).writePages(List.of(page), codecs, out);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        assertThat((long) out.size()).isEqualTo(RecordsWriter.lengthOf(page, codecs));
+        assertThat((long) out.size()).isEqualTo(RecordsWriter.lengthOf(List.of(page), codecs));
         return out.toByteArray();
     }
 

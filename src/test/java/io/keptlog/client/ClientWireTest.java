@@ -105,6 +105,19 @@ class ClientWireTest extends ClientFixture {
     }
 
     @Test
+    void aDamagedPageIsNotSkippedForThoseThatWereReadAhead() {
+        store("a", "b", "precious", "c", "d", "e");
+        Reader reader =
+                client.newReader(stream, TOPIC).limit(1).nanoClock(() -> 0).build();
+        List<String> read = new ArrayList<>(texts(reader.poll(PATIENCE).events()));
+        proxy.next("/events", replying(body -> sealed(flipped(body))));
+        while (!read.contains("e")) {
+            read.addAll(texts(reader.poll(PATIENCE).events()));
+        }
+        assertThat(read).containsExactly("a", "b", "precious", "c", "d", "e");
+    }
+
+    @Test
     void aBatchInDoubtThatMeetsAnOlderBrokerIsStoredOnce() {
         proxy.next(
                 BATCH,

@@ -13,7 +13,8 @@ import org.springframework.http.MediaType;
  * section:  u32 type, u32 length of the rest
  *   1 run      u32 partition, u32 count, u64 first offset, u64 append time in microseconds, u32 delivery count, the records
  *   2 block    the same five numbers, u32 codec, u32 records to skip, u32 original length, a stored block
- *   3 summary  the JSON reply without its events
+ *   3 summary  the JSON reply without its events and cursor; a page has one only if it has gaps
+ *   4 cursor   ends a page
  * </pre>
  */
 public final class BinaryForm {
@@ -28,6 +29,7 @@ public final class BinaryForm {
     static final int RUN = 1;
     static final int BLOCK = 2;
     static final int SUMMARY = 3;
+    static final int CURSOR = 4;
     static final int LZ4 = 1;
     static final int ZSTD = 2;
 

@@ -38,7 +38,7 @@ public final class EventWriter {
             var json = new EventJson(buffer, pool, exactBytes);
             buffer.put("{\"events\":[");
             events(page, json, buffer, "", "},", "}");
-            buffer.put("]," + pageMembers(page) + "}");
+            buffer.put("]," + gaps(page.gaps()) + ",\"cursor\":\"" + page.cursor() + "\"}");
             buffer.finish();
         }
     }
@@ -63,11 +63,6 @@ public final class EventWriter {
         }
     }
 
-    /** Those that follow the events. */
-    static String pageMembers(EventPage page) {
-        return gaps(page.gaps()) + ",\"cursor\":\"" + page.cursor() + "\"";
-    }
-
     /** Those that come before the events. */
     static String claimMembers(Claimed claimed) {
         Grant grant = claimed.grant();
@@ -88,7 +83,7 @@ public final class EventWriter {
         return gaps(gaps);
     }
 
-    private static String gaps(List<PartitionGap> gaps) {
+    static String gaps(List<PartitionGap> gaps) {
         var member = new StringJoiner(",", "\"gaps\":[", "]");
         gaps.forEach(gap -> member.add(EventJson.text(gap)));
         return member.toString();

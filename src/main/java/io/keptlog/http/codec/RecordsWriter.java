@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.codec;
 
-import static java.nio.charset.StandardCharsets.US_ASCII;
-
 import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.message.BufferPool;
@@ -20,7 +18,7 @@ import java.util.zip.CRC32C;
 import java.util.zip.CheckedOutputStream;
 import org.jspecify.annotations.Nullable;
 
-/** Writes replies in the {@link BinaryForm}, by copying stored bytes. Thread-safe. All methods leave the page and the stream open. */
+/** Writes replies in the {@link BinaryForm}, by copying stored bytes. Thread-safe. All methods leave the pages and the stream open. */
 public final class RecordsWriter {
     private final BufferPool pool;
 
@@ -28,29 +26,39 @@ public final class RecordsWriter {
         this.pool = pool;
     }
 
-    /** The bytes that {@link #writePage} writes. */
-    public static long lengthOf(EventPage page, Set<StoredCompression> codecs) {
-        long length = 2L * Integer.BYTES
-                + BinaryForm.SECTION_HEAD_BYTES
-                + summary(page).length();
-        for (EventPage.Part part : page.parts()) {
-            for (RecordRun run : part.slice().runs()) {
-                length += BinaryForm.SECTION_HEAD_BYTES + sectionLength(run, blockFor(run, codecs));
+    /** The bytes that {@link #writePages} writes. */
+    public static long lengthOf(List<EventPage> pages, Set<StoredCompression> codecs) {
+        long length = 2L * Integer.BYTES;
+        for (EventPage page : pages) {
+            for (EventPage.Part part : page.parts()) {
+                for (RecordRun run : part.slice().runs()) {
+                    length += BinaryForm.SECTION_HEAD_BYTES + sectionLength(run, blockFor(run, codecs));
+                }
             }
+            if (!page.gaps().isEmpty()) {
+                length += BinaryForm.SECTION_HEAD_BYTES + summary(page).length();
+            }
+            length += BinaryForm.SECTION_HEAD_BYTES + page.cursor().length();
         }
         return length;
     }
 
     /** @param codecs those that the client can inflate */
-    public void writePage(EventPage page, Set<StoredCompression> codecs, OutputStream out) throws IOException {
+    public void writePages(List<EventPage> pages, Set<StoredCompression> codecs, OutputStream out) throws IOException {
         try (var reply = new Reply(out)) {
             reply.begin();
-            for (EventPage.Part part : page.parts()) {
-                for (RecordRun run : part.slice().runs()) {
-                    reply.run(part.partitionId(), run, blockFor(run, codecs));
+            for (EventPage page : pages) {
+                for (EventPage.Part part : page.parts()) {
+                    for (RecordRun run : part.slice().runs()) {
+                        reply.run(part.partitionId(), run, blockFor(run, codecs));
+                    }
                 }
+                if (!page.gaps().isEmpty()) {
+                    reply.text(BinaryForm.SUMMARY, summary(page));
+                }
+                reply.text(BinaryForm.CURSOR, page.cursor());
             }
-            reply.finish(summary(page));
+            reply.finish();
         }
     }
 
@@ -69,12 +77,15 @@ public final class RecordsWriter {
                         grant.deliveries()[index]);
                 reply.bytes(record);
             });
-            reply.finish("{" + EventWriter.claimMembers(claimed) + "," + EventWriter.claimGaps(claimed, missing) + "}");
+            reply.text(
+                    BinaryForm.SUMMARY,
+                    "{" + EventWriter.claimMembers(claimed) + "," + EventWriter.claimGaps(claimed, missing) + "}");
+            reply.finish();
         }
     }
 
     private static String summary(EventPage page) {
-        return "{" + EventWriter.pageMembers(page) + "}";
+        return "{" + EventWriter.gaps(page.gaps()) + "}";
     }
 
     /** Null if the records themselves are to be sent. A few records of a block are shorter than the block. */
@@ -137,9 +148,12 @@ public final class RecordsWriter {
             buffer.raw(bytes, 0, (int) bytes.byteSize());
         }
 
-        void finish(String summary) throws IOException {
-            section(BinaryForm.SUMMARY, summary.length());
-            bytes(MemorySegment.ofArray(summary.getBytes(US_ASCII)));
+        void text(int type, String ascii) throws IOException {
+            section(type, ascii.length());
+            buffer.put(ascii);
+        }
+
+        void finish() throws IOException {
             buffer.finish();
             buffer.u32((int) crc.getValue());
             buffer.finish();

@@ -110,10 +110,10 @@ public final class Accept {
         return allows(type) && ranges.get(rank(type)).isConcrete();
     }
 
-    /** A parameter of the range that allows this type, without quotes; empty if there is none. */
-    public String parameter(MediaType type, String name) {
+    /** A parameter of the range that allows this type, without quotes. */
+    public @Nullable String parameter(MediaType type, String name) {
         String value = allows(type) ? ranges.get(rank(type)).getParameter(name) : null;
-        return value == null ? "" : value.replace("\"", "");
+        return value == null ? null : value.replace("\"", "");
     }
 
     /** Whether a JSON reply is acceptable, as {@code application/json} or under a name that ends with {@code +json}. */

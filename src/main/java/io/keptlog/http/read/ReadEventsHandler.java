@@ -117,14 +117,21 @@ public class ReadEventsHandler {
             budget.whileWaiting(userId, sleep);
             resources.again(request, at, AccessControl::pollMessages);
         };
-        try (EventPage page = events.read(wanted, wait, userId, aroundWait)) {
-            if (form.equals(BinaryForm.MEDIA_TYPE)) {
-                Set<StoredCompression> codecs = codecs(accept);
+        if (form.equals(BinaryForm.MEDIA_TYPE)) {
+            int maxPages =
+                    (int) Math.min(Integer.MAX_VALUE, WireValues.u32(accept.parameter(form, "pages"), "pages", 1));
+            Set<StoredCompression> codecs = codecs(accept.parameter(form, "codecs"));
+            List<EventPage> pages = events.readPages(wanted, maxPages, wait, userId, aroundWait);
+            try {
                 response.setContentType(BinaryForm.TYPE);
-                response.setContentLengthLong(RecordsWriter.lengthOf(page, codecs));
-                records.writePage(page, codecs, response.getOutputStream());
-                return;
+                response.setContentLengthLong(RecordsWriter.lengthOf(pages, codecs));
+                records.writePages(pages, codecs, response.getOutputStream());
+            } finally {
+                pages.forEach(EventPage::close);
             }
+            return;
+        }
+        try (EventPage page = events.read(wanted, wait, userId, aroundWait)) {
             boolean lines = !form.getSubtype().equals("json") && form.getSubtypeSuffix() == null;
             response.setContentType(form.toString());
             if (lines) {
@@ -141,9 +148,9 @@ public class ReadEventsHandler {
     }
 
     /** Ignores those that only a later release knows. */
-    private static Set<StoredCompression> codecs(Accept accept) {
+    private static Set<StoredCompression> codecs(@Nullable String names) {
         Set<StoredCompression> codecs = EnumSet.noneOf(StoredCompression.class);
-        for (String name : CODECS.split(accept.parameter(BinaryForm.MEDIA_TYPE, "codecs"))) {
+        for (String name : CODECS.split(Objects.requireNonNullElse(names, ""))) {
             StoredCompression.parse(name).ifPresent(codecs::add);
         }
         return codecs;

@@ -40,6 +40,10 @@ public record EventPage(List<Part> parts, List<PartitionGap> gaps, String cursor
         return parts.isEmpty() && gaps.isEmpty();
     }
 
+    int count() {
+        return parts.stream().mapToInt(part -> part.slice.count()).sum();
+    }
+
     public long storedBytes() {
         return parts.stream().mapToLong(Part::storedBytes).sum();
     }

@@ -23,16 +23,26 @@ import io.keptlog.storage.PartitionLog.LogStatus;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Reads the events of all partitions of a topic, from a cursor or a time. Thread-safe. */
 public final class EventReadService {
+    private static final Logger LOG = LoggerFactory.getLogger(EventReadService.class);
+    /** Also for all pages of one read together. */
     private static final long PAGE_MAX_BYTES = 16L << 20;
+    /** A read that has this much begins no further page. */
+    private static final long NEXT_PAGES_BYTES = 2L << 20;
+
+    private static final int PAGES_MAX = 64;
 
     private final Catalog catalog;
     private final WaitingClients readers;
@@ -90,6 +100,12 @@ public final class EventReadService {
      * @param around runs each wait. Afterwards it throws if the caller may no longer read here
      */
     public EventPage read(ReadRequest request, Duration wait, int userId, Consumer<Runnable> around) {
+        return readPages(request, 1, wait, userId, around).getFirst();
+    }
+
+    /** The same, followed by the next pages for as long as they are full, and small together. The caller must close each. */
+    public List<EventPage> readPages(
+            ReadRequest request, int maxPages, Duration wait, int userId, Consumer<Runnable> around) {
         var deadline = Deadline.in(wait);
         try (TopicReader reader = reader(request)) {
             EventPage page = reader.next(request.limit(), PAGE_MAX_BYTES);
@@ -101,8 +117,31 @@ public final class EventReadService {
                     page = reader.next(request.limit(), PAGE_MAX_BYTES);
                 }
             }
-            return page;
+            return maxPages <= 1 ? List.of(page) : withNextPages(page, reader, request.limit(), maxPages);
         }
+    }
+
+    private static List<EventPage> withNextPages(EventPage first, TopicReader reader, int limit, int maxPages) {
+        List<EventPage> pages = new ArrayList<>(List.of(first));
+        long bytes = first.storedBytes();
+        try {
+            while (pages.size() < Math.min(maxPages, PAGES_MAX)
+                    && bytes < NEXT_PAGES_BYTES
+                    && pages.getLast().count() == limit) {
+                EventPage page = reader.next(limit, PAGE_MAX_BYTES - bytes);
+                if (page.isEmpty()) {
+                    break;
+                }
+                pages.add(page);
+                bytes += page.storedBytes();
+            }
+        } catch (KeptlogException e) {
+            LOG.debug("A reply ends early; its reader meets the cause with its next read: {}", e.reason());
+        } catch (RuntimeException | Error e) {
+            pages.forEach(EventPage::close);
+            throw e;
+        }
+        return pages;
     }
 
     /** Opens a reader that follows the topic, which the caller must close. */

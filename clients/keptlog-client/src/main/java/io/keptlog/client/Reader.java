@@ -9,8 +9,8 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
-import tools.jackson.databind.JsonNode;
 
 /**
  * Reads all partitions of a topic, each in its order. The server keeps nothing for a reader: to continue after a restart, store the
@@ -21,19 +21,14 @@ public final class Reader {
     private static final long WAIT_MAX_MILLIS = 20_000;
 
     private static final long EMPTY_PAUSE_MILLIS = 100;
-    /** The server may have ended such a page because of its size. */
-    private static final int FULL_PAGE_BYTES = 1 << 20;
 
     private final Connection connection;
     private final String topicPath;
     private final String query;
-    private final int limit;
+    private final ReadAhead ahead;
     private final boolean prefetches;
     private String position;
     private boolean hasCursor;
-    private long readNanos;
-    /** The page at {@link #position}. */
-    private @Nullable Prefetch next;
 
     private @Nullable Page first;
 
@@ -41,7 +36,8 @@ public final class Reader {
         connection = settings.connection;
         topicPath = settings.topicPath;
         position = settings.position;
-        limit = settings.limit;
+        ahead = new ReadAhead(
+                connection, (cursor, pages) -> request(behind(cursor), 0, pages), settings.limit, settings.nanoClock);
         prefetches = settings.prefetches;
         query = "/events?payload=base64&limit=" + settings.limit + settings.partition
                 + (settings.persistedOnly ? "&visibility=persisted" : "");
@@ -80,19 +76,10 @@ public final class Reader {
     }
 
     private Page read(long endNanos) {
-        // An application that reads one page, or takes its time, would not use the next one.
-        boolean inFlow = prefetches && hasCursor && System.nanoTime() - readNanos < Prefetch.FRESH_NANOS;
-        Page page = connection.call(isRetry -> {
-            Reply reply = prefetched();
-            if (reply == null) {
-                // Without a cursor, a lost reply would move the meaning of "now".
-                long leftMillis = hasCursor ? TimeUnit.NANOSECONDS.toMillis(endNanos - System.nanoTime()) : 0;
-                reply = Reply.of(
-                        connection.send(request(position, Math.max(0, Math.min(WAIT_MAX_MILLIS, leftMillis)))));
-            }
-            return accept(reply, inFlow);
-        });
-        readNanos = System.nanoTime();
+        Page page = connection.call(isRetry -> attempt(endNanos));
+        if (prefetches) {
+            ahead.handedOut();
+        }
         position = behind(page.cursor());
         hasCursor = true;
         page.gaps()
@@ -100,31 +87,32 @@ public final class Reader {
         return page;
     }
 
-    private @Nullable Reply prefetched() throws IOException, InterruptedException {
-        Prefetch begun = next;
-        next = null;
+    private Page attempt(long endNanos) throws IOException, InterruptedException {
         connection.requireOpen();
-        return begun == null ? null : begun.await();
-    }
-
-    /** If more events seem to be there, their page travels while this one is decoded and handled. */
-    private Page accept(Reply reply, boolean inFlow) throws IOException {
-        JsonNode cursor = reply.json().path("cursor");
-        if (!cursor.isString()) {
-            throw new IOException("The reply has no cursor. Is this the address of a Keptlog server?");
+        Reply reply = ahead.next();
+        if (reply == null) {
+            // Without a cursor, a lost reply would move the meaning of "now".
+            long leftMillis = hasCursor ? TimeUnit.NANOSECONDS.toMillis(endNanos - System.nanoTime()) : 0;
+            long waitMillis = Math.max(0, Math.min(WAIT_MAX_MILLIS, leftMillis));
+            reply = ahead.begin(Reply.pagesOf(connection.send(request(position, waitMillis, ahead.pagesWanted()))));
         }
-        boolean full = reply.eventCount() >= limit || reply.lengthBytes() >= FULL_PAGE_BYTES;
-        Prefetch begun = inFlow && full ? new Prefetch(connection, request(behind(cursor.asString()), 0)) : null;
-        var page = new Page(reply.events(), Gap.allOf(reply.json()), cursor.asString());
-        next = begun;
-        return page;
+        Page page = null;
+        try {
+            page = new Page(reply.events(), Gap.allOf(reply.json()), reply.cursor());
+            return page;
+        } finally {
+            if (page == null) {
+                // The reader stays before this page, so those behind it must not come next.
+                ahead.drop();
+            }
+        }
     }
 
-    private Request request(String from, long waitMillis) {
+    private Request request(String from, long waitMillis, int pages) {
         return new Request(
                 "GET",
                 topicPath + query + "&" + from + "&wait=" + waitMillis + "ms",
-                Reply.headers(),
+                Reply.headers(pages),
                 Body.NONE,
                 connection.requestTimeout().plusMillis(waitMillis));
     }
@@ -175,6 +163,7 @@ public final class Reader {
         private int limit = 500;
         private boolean persistedOnly;
         private boolean prefetches = true;
+        private LongSupplier nanoClock = System::nanoTime;
 
         Builder(Connection connection, String topicPath) {
             this.connection = connection;
@@ -219,11 +208,17 @@ public final class Reader {
         }
 
         /**
-         * Whether a reader that is behind fetches its next page while the application works on this one. Such a page is at most a second old when a
+         * Whether a reader that is behind fetches its next pages while the application works on this one. Such a page is at most a second old when a
          * poll returns it. The default is true.
          */
         public Builder prefetch(boolean enabled) {
             prefetches = enabled;
+            return this;
+        }
+
+        /** Decides how old a page is. */
+        Builder nanoClock(LongSupplier clock) {
+            nanoClock = clock;
             return this;
         }
 

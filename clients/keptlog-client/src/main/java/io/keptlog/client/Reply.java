@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import io.keptlog.client.internal.Answer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -12,77 +14,120 @@ import java.util.List;
 import java.util.Map;
 import tools.jackson.databind.JsonNode;
 
-/** The reply to a read or a claim, in the binary form or, from a server before 0.2.0, as JSON with {@code payload=base64}. Immutable. */
+/** A claim or one page of a read, in the binary form or, from a server before 0.2.0, as JSON with {@code payload=base64}. */
 final class Reply {
     private static final int MAGIC = 'K' | 'L' << 8 | 'R' << 16 | Records.VERSION << 24;
     private static final int RUN = 1;
     private static final int BLOCK = 2;
     private static final int SUMMARY = 3;
+    private static final int CURSOR = 4;
     private static final int SECTION_HEAD_BYTES = 8;
     private static final int RUN_HEAD_BYTES = 28;
     private static final int BLOCK_HEAD_BYTES = RUN_HEAD_BYTES + 12;
 
-    private final JsonNode json;
     private final byte[] body;
-    private final List<Section> sections;
+    private final List<Section> sections = new ArrayList<>();
+    private JsonNode json = Answer.NOTHING;
+    private String cursor = "";
+    private int lengthBytes;
 
     /** A run or a block, without its type and length. */
     private record Section(int type, int from, int to) {}
 
-    private Reply(JsonNode json, byte[] body, List<Section> sections) {
-        this.json = json;
+    private Reply(byte[] body) {
         this.body = body;
-        this.sections = sections;
     }
 
     /** The headers of a request for such a reply. */
     static Map<String, String> headers() {
-        return Map.of("Accept", Records.TYPE + Codecs.parameter() + ", application/json;q=0.5");
+        return headers(1);
+    }
+
+    /** @param pages how many the reply to a read may have */
+    static Map<String, String> headers(int pages) {
+        // A power of two, because the server caches only a few parsed media types.
+        String more = pages > 1 ? ";pages=" + Integer.highestOneBit(pages) : "";
+        return Map.of("Accept", Records.TYPE + Codecs.parameter() + more + ", application/json;q=0.5");
+    }
+
+    /** The reply to a claim. */
+    static Reply of(Answer answer) throws IOException {
+        return parts(answer).get(0);
+    }
+
+    /** The reply to a read: at least one page. */
+    static List<Reply> pagesOf(Answer answer) throws IOException {
+        List<Reply> pages = parts(answer);
+        if (pages.get(pages.size() - 1).cursor.isEmpty()) {
+            throw new IOException("The reply has no cursor. Is this the address of a Keptlog server?");
+        }
+        return pages;
     }
 
     /** Checks the whole reply, but makes no events yet. */
-    static Reply of(Answer answer) throws IOException {
+    private static List<Reply> parts(Answer answer) throws IOException {
         byte[] body = answer.body();
         List<String> type = answer.header("Content-Type");
         if (type.isEmpty() || !type.get(0).startsWith(Records.TYPE)) {
-            return new Reply(answer.json(), body, List.of());
+            var only = new Reply(new byte[0]);
+            only.json = answer.json();
+            only.cursor = only.json.path("cursor").stringValue("");
+            only.lengthBytes = body.length;
+            return List.of(only);
         }
         ByteBuffer numbers = Records.littleEndian(body);
         int end = body.length - Integer.BYTES;
-        if (end < Integer.BYTES || Records.checksum(body, 0, end) != numbers.getInt(end)) {
+        if (end <= Integer.BYTES || Records.checksum(body, 0, end) != numbers.getInt(end)) {
             throw DamagedReply.mismatch("The reply");
         }
         if (numbers.getInt(0) != MAGIC) {
             throw DamagedReply.malformed("it is not version " + Records.VERSION + " of " + Records.TYPE);
         }
-        List<Section> sections = new ArrayList<>();
-        for (int at = Integer.BYTES; end - at >= SECTION_HEAD_BYTES; ) {
-            int kind = numbers.getInt(at);
-            int length = numbers.getInt(at + Integer.BYTES);
+        List<Reply> parts = new ArrayList<>();
+        var part = new Reply(body);
+        for (int at = Integer.BYTES; at < end; ) {
             int from = at + SECTION_HEAD_BYTES;
+            int length = from > end ? -1 : numbers.getInt(at + Integer.BYTES);
             if (length < 0 || length > end - from) {
-                break;
+                throw DamagedReply.malformed("a section does not fit it");
             }
+            int kind = numbers.getInt(at);
             at = from + length;
-            if (kind == SUMMARY && at == end) {
-                byte[] summary = Arrays.copyOfRange(body, from, at);
-                return new Reply(new Answer(answer.status(), Map.of(), summary).json(), body, sections);
+            part.add(new Section(kind, from, at));
+            if (kind == CURSOR || at == end) {
+                parts.add(part);
+                part = new Reply(body);
             }
-            if (!(kind == RUN && length >= RUN_HEAD_BYTES) && !(kind == BLOCK && length >= BLOCK_HEAD_BYTES)) {
-                break;
-            }
-            sections.add(new Section(kind, from, at));
         }
-        throw DamagedReply.malformed("its sections are not runs and a summary");
+        return parts;
     }
 
-    /** The members besides {@code events}. */
+    private void add(Section section) throws IOException {
+        int length = section.to() - section.from();
+        lengthBytes += length;
+        if (section.type() == SUMMARY) {
+            json = new Answer(200, Map.of(), Arrays.copyOfRange(body, section.from(), section.to())).json();
+        } else if (section.type() == CURSOR) {
+            cursor = new String(body, section.from(), length, US_ASCII);
+        } else if ((section.type() == RUN && length >= RUN_HEAD_BYTES)
+                || (section.type() == BLOCK && length >= BLOCK_HEAD_BYTES)) {
+            sections.add(section);
+        } else {
+            throw DamagedReply.malformed("a section has an unknown type, or is too short for it");
+        }
+    }
+
+    /** The members besides {@code events} and {@code cursor}. */
     JsonNode json() {
         return json;
     }
 
+    String cursor() {
+        return cursor;
+    }
+
     int lengthBytes() {
-        return body.length;
+        return lengthBytes;
     }
 
     int eventCount() {

@@ -53,7 +53,7 @@ final class SendForm {
         }
     }
 
-    Request request(String target, Map<String, String> headers, List<Pending> batch, Duration timeout)
+    private Request request(String target, Map<String, String> headers, List<Pending> batch, Duration timeout)
             throws IOException {
         Map<String, String> all = new HashMap<>(headers);
         if (System.nanoTime() - jsonUntilNanos < 0 || !allAreRecords(batch)) {
@@ -89,13 +89,13 @@ final class SendForm {
         return frame == null || frame.length >= body.length() ? null : Body.of(frame);
     }
 
-    void accepted(Answer answer) {
+    private void accepted(Answer answer) {
         mismatches.set(0);
         topicIsCompressed = !answer.header("Keptlog-Stored-Compression").isEmpty();
     }
 
     /** Whether only the form or the way was at fault. Then nothing was stored, and the batch can go again under the same numbers. */
-    boolean repeats(Request request, ServerRefused refused) {
+    private boolean repeats(Request request, ServerRefused refused) {
         if (!Records.TYPE.equals(request.headers().get("Content-Type"))) {
             return false;
         }
