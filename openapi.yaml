@@ -2889,6 +2889,12 @@ paths:
         name: id_from
         schema:
           type: string
+      - description: "The idempotent producer's previous request is still under way.\
+          \ This one waits up to 1 s for it, and is stored only behind it. Needs partition_id."
+        in: query
+        name: follows
+        schema:
+          type: boolean
       - description: "No group gets the events before this RFC 3339 time, at most\
           \ 366 days ahead."
         in: query

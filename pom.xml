@@ -189,6 +189,11 @@
       <artifactId>commons-codec</artifactId>
     </dependency>
     <dependency>
+      <!-- For the Java client. -->
+      <groupId>org.apache.httpcomponents.core5</groupId>
+      <artifactId>httpcore5</artifactId>
+    </dependency>
+    <dependency>
       <groupId>info.picocli</groupId>
       <artifactId>picocli</artifactId>
       <version>${picocli.version}</version>

@@ -354,7 +354,7 @@ class ClientLoad:
         self.server, self.threads = server, threads
         unpacked = pathlib.Path(server.directory, "client")
         with zipfile.ZipFile(jar) as packed:
-            packed.extractall(unpacked, [name for name in packed.namelist() if re.search(r"/io/keptlog/client/|/lib/(jackson|jspecify)", name)])
+            packed.extractall(unpacked, [name for name in packed.namelist() if re.search(r"/io/keptlog/client/|/lib/(httpcore5|jackson|jspecify)", name)])
         _, _, stream, _, topic, _ = path.split("/")
         self.process = subprocess.Popen(
             [JAVA, "-Xmx1g", "-cp", f"{unpacked}/BOOT-INF/classes:{unpacked}/BOOT-INF/lib/*", str(HERE / "ClientLoad.java"),

@@ -26,6 +26,7 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-12-26T00:00:00Z</project.build.outputTimestamp>
     <!-- The same versions and checks as in the server's pom.xml, which compiles keptlog-client too. -->
+    <httpcore5.version>5.4.4</httpcore5.version>
     <jackson.version>3.1.8</jackson.version>
     <jspecify.version>1.0.1</jspecify.version>
     <lz4.version>1.16.0</lz4.version>

@@ -20,6 +20,11 @@
       <version>${jackson.version}</version>
     </dependency>
     <dependency>
+      <groupId>org.apache.httpcomponents.core5</groupId>
+      <artifactId>httpcore5</artifactId>
+      <version>${httpcore5.version}</version>
+    </dependency>
+    <dependency>
       <!-- With these two, the events of a compressed topic travel compressed. -->
       <groupId>at.yawk.lz4</groupId>
       <artifactId>lz4-java</artifactId>

@@ -303,6 +303,7 @@ paths:
           schema: {type: integer, format: int64, minimum: 0, maximum: 4294967295}
         - {name: keep_headers, in: query, description: "Request headers to store with the events, separated by commas.", schema: {type: string}}
         - {name: id_from, in: query, description: "The request header that serves as Idempotency-Key, or a JSON pointer to each event's own id.", schema: {type: string}}
+        - {name: follows, in: query, description: "The idempotent producer's previous request is still under way. This one waits up to 1 s for it, and is stored only behind it. Needs partition_id.", schema: {type: boolean}}
         - {name: deliver_at, in: query, description: "No group gets the events before this RFC 3339 time, at most 366 days ahead.", schema: {type: string}}
         - {name: deliver_after, in: query, description: "The same as a duration from now, such as 15m.", schema: {type: string}}
         - name: Idempotency-Key

@@ -198,7 +198,12 @@ class ArchitectureTest {
                 .should()
                 .onlyDependOnClassesThat()
                 .resideInAnyPackage(
-                        "io.keptlog.client..", "java..", "javax.net..", "tools.jackson..", "org.jspecify.."));
+                        "io.keptlog.client..",
+                        "java..",
+                        "javax.net..",
+                        "tools.jackson..",
+                        "org.apache.hc.core5..",
+                        "org.jspecify.."));
     }
 
     @Test

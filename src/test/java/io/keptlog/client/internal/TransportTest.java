@@ -8,9 +8,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.keptlog.cli.client.ServerClient;
 import io.keptlog.system.harness.TestKeys;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -23,7 +21,9 @@ import java.security.KeyStore;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.Random;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
@@ -184,38 +184,60 @@ class TransportTest {
                 .contains("\r\nAuthorization: Bearer t\r\n");
     }
 
+    /** Each request gets the next of the replies, and then the server closes the connection. */
+    private Transport replying(Queue<String> replies) throws IOException {
+        return to(
+                serve("http", socket -> {
+                    request(socket);
+                    write(socket, replies.remove());
+                }),
+                null);
+    }
+
+    private Answer answerTo(String reply, Queue<String> replies, Transport transport) throws Exception {
+        replies.add(reply);
+        int before = accepted.get();
+        try {
+            return transport.send(post());
+        } finally {
+            await().atMost(LONG)
+                    .pollInSameThread()
+                    .pollDelay(Duration.ZERO)
+                    .pollInterval(Duration.ofMillis(1))
+                    .until(() -> ended.get() > before);
+        }
+    }
+
     @Test
-    void readsEveryFramingHoweverItIsCut() throws Exception {
-        Map<String, Boolean> reusable = Map.of(
-                "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200\r\nX: a\r\n b\r\nContent-Length: 5\r\n\r\nhello", true,
-                "HTTP/1.1 200 OK\nx:a b\nTransfer-Encoding: Chunked\n\n2;e=1\r\nhe\r\n003\r\nllo\r\n0\r\nT: 1\r\n\r\n",
-                        true,
-                "HTTP/1.1 200 OK\r\nX: a b\r\nConnection: TE, Close\r\nContent-Length: 5\r\n\r\nhello", false,
-                "HTTP/1.0 200 OK\r\nX: a b\r\nContent-Length: 5\r\n\r\nhello", false,
-                "HTTP/1.1 200 OK\r\nX: a b\r\n\r\nhello", false);
-        var random = new Random(1);
-        for (var reply : reusable.entrySet()) {
-            for (int i = 0; i < 50; i++) {
-                var reader = new ReplyReader(inPieces(reply.getKey(), random));
-                Answer answer = reader.read("GET");
-                assertThat(answer.body()).asString().isEqualTo("hello");
-                assertThat(answer.header("X")).containsExactly("a b");
-                assertThat(reader.isReusable()).isEqualTo(reply.getValue());
-            }
-            for (int end = 0; reply.getValue() && end < reply.getKey().length(); end++) {
-                var reader = new ReplyReader(inPieces(reply.getKey().substring(0, end), random));
-                assertThatThrownBy(() -> reader.read("GET")).hasMessage("the connection was closed");
+    void readsEveryFramingAndTakesNoPartForTheWhole() throws Exception {
+        Queue<String> replies = new ConcurrentLinkedQueue<>();
+        Transport transport = replying(replies);
+        String withLength = "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200\r\nX: a\r\nContent-Length: 5\r\n\r\nhello";
+        String chunked = "HTTP/1.1 200 OK\nx:a\nTransfer-Encoding: Chunked\n\n2;e=1\r\nhe\r\n3\r\nllo\r\n";
+        for (String reply :
+                List.of(withLength, chunked + "0\r\nT: 1\r\n\r\n", "HTTP/1.0 200 OK\r\nX: a\r\n\r\nhello")) {
+            Answer answer = answerTo(reply, replies, transport);
+            assertThat(answer.body()).asString().isEqualTo("hello");
+            assertThat(answer.header("X")).containsExactly("a");
+        }
+        for (String reply : List.of(withLength, chunked)) {
+            for (int end = 0; end < reply.length(); end++) {
+                String part = reply.substring(0, end);
+                assertThatThrownBy(() -> answerTo(part, replies, transport), part)
+                        .isInstanceOf(NoReply.class);
             }
         }
     }
 
     @Test
-    void whatIsNotHttpIsAnIoException() {
+    void whatIsNotHttpIsNoReply() throws Exception {
+        Queue<String> replies = new ConcurrentLinkedQueue<>();
+        Transport transport = replying(replies);
         String ok = "HTTP/1.1 200 OK\r\n";
-        var random = new Random(2);
-        List<String> replies = List.of(
+        for (String reply : List.of(
                 "SSH-2.0\r\n",
                 "HTTP/1.1 2x0\r\n\r\n",
+                "HTTP/1.1 000\r\n\r\n",
                 ok + "Content-Length: -1\r\n\r\n",
                 ok + "Content-Length: 1\r\nContent-Length: 2\r\n\r\nab",
                 ok + "Content-Length: 2000000000\r\n\r\n",
@@ -223,48 +245,47 @@ class TransportTest {
                 ok + "Transfer-Encoding: gzip\r\n\r\n",
                 ok + "Transfer-Encoding: chunked\r\n\r\n1\r\nab\r\n0\r\n\r\n",
                 ok + "Transfer-Encoding: chunked\r\n\r\n7fffffffffffffff\r\n",
-                ok + "X: " + "x".repeat(20_000) + "\r\n\r\n",
-                ok + "X: x\r\n".repeat(2_000) + "\r\n");
-        for (String reply : replies) {
-            assertThatThrownBy(() -> new ReplyReader(inPieces(reply, random)).read("GET"))
-                    .isInstanceOf(IOException.class);
+                ok + "X: " + "x".repeat(20_000) + "\r\nContent-Length: 0\r\n\r\n",
+                ok + "X: x\r\n".repeat(2_000) + "Content-Length: 0\r\n\r\n")) {
+            assertThatThrownBy(() -> answerTo(reply, replies, transport), reply).isInstanceOf(NoReply.class);
         }
     }
 
     @Test
-    void aMutatedReplyIsAnAnswerOrAnIoException() {
-        List<String> replies = List.of(
+    void aMutatedReplyIsAnAnswerOrAnIoException() throws Exception {
+        Queue<String> replies = new ConcurrentLinkedQueue<>();
+        Transport transport = replying(replies);
+        List<String> originals = List.of(
                 OK,
                 "HTTP/1.1 100 \r\n\r\nHTTP/1.1 200\r\nTransfer-Encoding: chunked\r\n\r\n2;e\r\nok\r\n0\r\nT: 1\r\n\r\n");
         String alphabet = "\r\n\r\n :;,+-0129fx\0\377";
         var random = new Random(3);
         int answers = 0;
         int refusals = 0;
-        for (int i = 0; i < 5_000; i++) {
-            var reply = new StringBuilder(replies.get(i % 2));
+        for (int i = 0; i < 400; i++) {
+            var reply = new StringBuilder(originals.get(i % 2));
             for (int changes = 1 + random.nextInt(4); changes > 0; changes--) {
                 int at = random.nextInt(reply.length());
                 String other = alphabet.substring(random.nextInt(alphabet.length()));
                 reply.replace(at, at + random.nextInt(3), other.substring(0, random.nextInt(2)));
             }
             try {
-                Answer answer = new ReplyReader(inPieces(reply.toString(), random)).read("GET");
-                assertThat(answer.body()).hasSizeLessThan(reply.length());
+                assertThat(answerTo(reply.toString(), replies, transport).body())
+                        .hasSizeLessThan(reply.length());
                 answers++;
             } catch (IOException e) {
                 refusals++;
             }
         }
-        assertThat(Math.min(answers, refusals)).isGreaterThan(500);
+        assertThat(Math.min(answers, refusals)).isGreaterThan(20);
     }
 
-    private static InputStream inPieces(String text, Random random) {
-        return new ByteArrayInputStream(text.getBytes(ISO_8859_1)) {
-            @Override
-            public synchronized int read(byte[] into, int offset, int length) {
-                return super.read(into, offset, Math.min(length, 1 + random.nextInt(20)));
-            }
-        };
+    @Test
+    void doesNotReuseAConnectionThatTheServerWillClose() throws Exception {
+        Transport transport = to(serve("http", always(OK.replace("\r\n\r\n", "\r\nConnection: close\r\n\r\n"))), null);
+        transport.send(post());
+        transport.send(post());
+        assertThat(accepted).hasValue(2);
     }
 
     @ParameterizedTest

@@ -1,24 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client.internal;
 
+import java.io.EOFException;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.lang.System.Logger.Level;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ProtocolException;
 import java.net.Socket;
-import java.net.SocketTimeoutException;
 import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Objects;
 import javax.net.ssl.SNIHostName;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
+import org.apache.hc.core5.http.ClassicHttpRequest;
+import org.apache.hc.core5.http.ClassicHttpResponse;
+import org.apache.hc.core5.http.ConnectionClosedException;
+import org.apache.hc.core5.http.HttpException;
+import org.apache.hc.core5.http.HttpStatus;
+import org.apache.hc.core5.http.NoHttpResponseException;
+import org.apache.hc.core5.http.TruncatedChunkException;
+import org.apache.hc.core5.http.config.Http1Config;
+import org.apache.hc.core5.http.impl.DefaultConnectionReuseStrategy;
+import org.apache.hc.core5.http.impl.io.DefaultBHttpClientConnection;
+import org.apache.hc.core5.http.io.entity.EntityTemplate;
+import org.apache.hc.core5.http.message.MessageSupport;
+import org.apache.hc.core5.http.protocol.HttpCoreContext;
+import org.apache.hc.core5.util.Timeout;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,14 +41,25 @@ import org.jspecify.annotations.Nullable;
  * from another thread ends every call, and so does an interrupt. Otherwise for one thread at a time.
  */
 final class HttpConnection {
+    /** A small request takes one system call, and a large one leaves in such pieces while it is put together. */
+    private static final int PIECE_BYTES = 64 << 10;
+
+    private static final Http1Config CONFIG = Http1Config.custom()
+            .setBufferSize(PIECE_BYTES)
+            .setChunkSizeHint(PIECE_BYTES)
+            .setMaxLineLength(16 << 10)
+            .setMaxHeaderCount(1_000)
+            .build();
+
+    private final DefaultBHttpClientConnection http = new DefaultBHttpClientConnection(CONFIG);
     private final Endpoint server;
     private final SocketChannel channel;
     private final ByteBuffer probe = ByteBuffer.allocate(1);
-    private @Nullable Streams streams;
+    /** A response that came before the end of its request. */
+    private @Nullable ClassicHttpResponse early;
+
     private String beforePath;
     private boolean reusable;
-
-    private record Streams(RequestWriter writer, ReplyReader reader) {}
 
     HttpConnection(Endpoint server) throws IOException {
         this.server = server;
@@ -57,10 +83,10 @@ final class HttpConnection {
             if (proxy != null) {
                 tunnel();
             }
-            streams = streamsOf(encrypted(tls));
+            http.bind(encrypted(tls));
         } else {
             beforePath = proxy == null ? server.prefix() : "http://" + server.authority() + server.prefix();
-            streams = streamsOf(channel.socket());
+            http.bind(channel.socket());
         }
     }
 
@@ -72,12 +98,17 @@ final class HttpConnection {
 
     private void tunnel() throws IOException {
         String target = server.url().getHost() + ":" + server.port();
-        Streams plain = streamsOf(channel.socket());
-        plain.writer()
-                .send(RequestWriter.head(Request.of("CONNECT", "", Duration.ZERO), target, target, null), Body.NONE);
-        Answer answer = plain.reader().head();
-        if (!answer.isSuccess()) {
-            throw new IOException("the proxy refused a tunnel with status " + answer.status());
+        try {
+            var plain = new DefaultBHttpClientConnection(CONFIG);
+            plain.bind(channel.socket());
+            plain.sendRequestHeader(HttpMessages.head(Request.of("CONNECT", "", Duration.ZERO), target, target, null));
+            plain.flush();
+            int status = plain.receiveResponseHeader().getCode();
+            if (status >= HttpStatus.SC_REDIRECTION) {
+                throw new IOException("the proxy refused a tunnel with status " + status);
+            }
+        } catch (HttpException | IllegalArgumentException e) {
+            throw notHttp(e);
         }
     }
 
@@ -101,47 +132,113 @@ final class HttpConnection {
         return socket;
     }
 
-    private Streams streamsOf(Socket socket) throws IOException {
-        var reader = new ReplyReader(socket.getInputStream());
-        return new Streams(new RequestWriter(socket.getOutputStream(), () -> stopIfRefused(socket, reader)), reader);
-    }
-
-    /** A server that refuses a large request may read no more of it. */
-    private void stopIfRefused(Socket socket, ReplyReader reader) throws IOException {
-        if (channel.socket().getInputStream().available() == 0) {
-            return;
-        }
-        boolean refused;
-        socket.setSoTimeout(1);
-        try {
-            refused = reader.beginsWithError();
-        } catch (SocketTimeoutException onlyBytesOfTls) {
-            refused = false;
-        }
-        socket.setSoTimeout(0);
-        if (refused) {
-            throw new IOException("the server has answered before the end of the request");
-        }
-    }
-
     Answer exchange(Request request, @Nullable String authorization) throws IOException {
-        Streams open = Objects.requireNonNull(streams);
         reusable = false;
+        ClassicHttpRequest head = HttpMessages.head(request, beforePath, server.authority(), authorization);
         try {
-            open.writer()
-                    .send(RequestWriter.head(request, beforePath, server.authority(), authorization), request.body());
+            send(head, request.body());
         } catch (IOException notWritten) {
             try {
                 // The server may have said why it has stopped reading.
-                return open.reader().read(request.method());
+                return receive(head, false);
             } catch (IOException notRead) {
                 notWritten.addSuppressed(notRead);
                 throw notWritten;
             }
         }
-        Answer answer = open.reader().read(request.method());
-        reusable = open.reader().isReusable();
-        return answer;
+        return receive(head, true);
+    }
+
+    private void send(ClassicHttpRequest head, Body body) throws IOException {
+        try {
+            http.sendRequestHeader(head);
+            if (body.length() > 0) {
+                head.setEntity(new EntityTemplate(body.length(), null, null, out -> body.writeTo(new InPieces(out))));
+                http.sendRequestEntity(head);
+            }
+            http.flush();
+        } catch (HttpException e) {
+            throw new IllegalArgumentException("The request is not valid HTTP.", e);
+        }
+    }
+
+    private Answer receive(ClassicHttpRequest head, boolean wasSent) throws IOException {
+        try {
+            ClassicHttpResponse response = early;
+            while (response == null) {
+                response = finalOrNull();
+            }
+            if (MessageSupport.canResponseHaveBody(head.getMethod(), response)) {
+                http.receiveResponseEntity(response);
+            }
+            Answer answer = HttpMessages.answer(response);
+            reusable = wasSent
+                    && DefaultConnectionReuseStrategy.INSTANCE.keepAlive(head, response, HttpCoreContext.create());
+            return answer;
+        } catch (NoHttpResponseException | ConnectionClosedException | TruncatedChunkException | EOFException e) {
+            throw new IOException("the connection was closed", e);
+        } catch (HttpException | IllegalArgumentException e) {
+            throw notHttp(e);
+        }
+    }
+
+    private @Nullable ClassicHttpResponse finalOrNull() throws IOException {
+        try {
+            ClassicHttpResponse response = http.receiveResponseHeader();
+            if (response == null) {
+                throw new EOFException();
+            }
+            return response.getCode() < HttpStatus.SC_OK ? null : response;
+        } catch (HttpException e) {
+            throw notHttp(e);
+        }
+    }
+
+    private static IOException notHttp(Exception cause) {
+        var failure = new ProtocolException("what it sent is not valid HTTP");
+        failure.initCause(cause);
+        return failure;
+    }
+
+    /** Looks for a response after each piece of a body, because a server that refuses a large request may read no more of it. */
+    private final class InPieces extends OutputStream {
+        private final OutputStream out;
+        /** The head is in the first piece. */
+        private int room = PIECE_BYTES / 2;
+
+        InPieces(OutputStream out) {
+            this.out = out;
+        }
+
+        @Override
+        public void write(int one) throws IOException {
+            write(new byte[] {(byte) one}, 0, 1);
+        }
+
+        @Override
+        public void write(byte[] bytes, int offset, int length) throws IOException {
+            for (int done = 0; done < length; ) {
+                if (room == 0) {
+                    nextPiece();
+                }
+                int count = Math.min(length - done, room);
+                out.write(bytes, offset + done, count);
+                room -= count;
+                done += count;
+            }
+        }
+
+        private void nextPiece() throws IOException {
+            out.flush();
+            room = PIECE_BYTES;
+            // Bytes on the socket may also be those of TLS itself.
+            if (channel.socket().getInputStream().available() > 0 && http.isDataAvailable(Timeout.ONE_MILLISECOND)) {
+                early = finalOrNull();
+            }
+            if (early != null) {
+                throw new IOException("the server has answered before the end of the request");
+            }
+        }
     }
 
     /** Whether the last exchange has left the connection fit for another. */
