@@ -147,6 +147,9 @@ configs:
       # Synced before the answer (the default), without waiting for a group when nothing else is there.
       journalSyncData=true
       journalFlushWhenQueueEmpty=true
+      # By default, a bookie that has lost its ZooKeeper session waits 10 s before it registers again.
+      zkRetryBackoffStartMs=100
+      zkRetryBackoffMaxMs=1000
       # Brokers read there whether the journal is synced. They get the host from here, so it must not be the default, 0.0.0.0.
       httpServerEnabled=true
       httpServerClass=org.apache.bookkeeper.http.vertx.VertxHttpServer

@@ -133,6 +133,8 @@ data:
     ledgerDirectories=/ledgers/bookie
     journalSyncData=true
     journalFlushWhenQueueEmpty=true
+    zkRetryBackoffStartMs=100
+    zkRetryBackoffMaxMs=1000
     httpServerEnabled=true
     httpServerClass=org.apache.bookkeeper.http.vertx.VertxHttpServer
     httpServerHost=${env:POD_IP}
