@@ -50,6 +50,7 @@ const FAILURES = {
   process_crash: ['Keptlog crashes', 'SIGKILL, out of memory, or a bug'],
   power_loss: ['The machine loses power', 'or the operating system crashes'],
   device_loss: ['The disk is lost', 'A single node stores a single copy'],
+  cluster_loss: ['The cluster is lost', 'ZooKeeper, or all bookies'],
 };
 
 /** A failure's name and what it is. */

@@ -13,6 +13,8 @@ import io.keptlog.domain.ArchiveStatus;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.storage.ArchivedCluster;
+import java.time.Duration;
+import java.time.Instant;
 import java.time.InstantSource;
 import java.util.HashMap;
 import java.util.List;
@@ -26,7 +28,9 @@ final class ArchiveTurn {
     private final ArchivedCluster cluster;
     private final ClusterBacklog backlog;
     private final Archiver archiver;
+    private final InstantSource clock;
     private volatile boolean anotherReachesStore;
+    private volatile Instant lastWell;
 
     // Guarded by this.
     private final Map<PartitionRef, Changed> ends = new HashMap<>();
@@ -42,6 +46,8 @@ final class ArchiveTurn {
         this.settings = settings;
         this.cluster = cluster;
         this.backlog = backlog;
+        this.clock = clock;
+        this.lastWell = clock.instant();
         this.archiver = new Archiver(settings, new ClusterSource(cluster, id, clock), backlog, clock);
     }
 
@@ -51,6 +57,14 @@ final class ArchiveTurn {
 
     Archiver archiver() {
         return archiver;
+    }
+
+    /** Since the last call that found the commits not failing. */
+    Duration failingFor() {
+        if (archiver.status().state() != ArchiveStatus.State.FAILING) {
+            lastWell = clock.instant();
+        }
+        return Duration.between(lastWell, clock.instant()).abs();
     }
 
     /** Whether another broker has said so since the last call. */
@@ -98,14 +112,21 @@ final class ArchiveTurn {
             var unused = cluster.catalog().latest();
         }
         boolean archived = await(wait, deadline);
-        long end = archiver.archivedEnd(wait.ref(), wait.incarnation());
+        ArchivedLog log = Backlog.archived(archiver.confirmed(), wait.ref(), wait.incarnation());
+        var end = new End(wait.ref(), wait.incarnation(), log == null ? 0 : log.endOffset());
+        if (log != null
+                && end.offset() >= wait.endOffset()
+                && !log.segments().isEmpty()
+                && log.end().epoch() < wait.epoch()) {
+            // These are other messages, which the bookies have lost.
+            return new Waited(false, false, end);
+        }
         boolean settled = archived
-                || end >= wait.endOffset()
+                || end.offset() >= wait.endOffset()
                 || backlog.isGone(wait.ref(), wait.incarnation())
                 || archiver.status().state() == ArchiveStatus.State.REFUSED;
         // The commit may have come just after the deadline.
-        return new Waited(
-                archived || await(wait, Deadline.inNanos(0)), settled, new End(wait.ref(), wait.incarnation(), end));
+        return new Waited(archived || (settled && await(wait, Deadline.inNanos(0))), settled, end);
     }
 
     private boolean await(Wait wait, Deadline deadline) {

@@ -47,7 +47,7 @@ final class ArchiverCalls {
     record End(PartitionRef ref, long incarnation, long offset) {}
 
     /** See {@link io.keptlog.storage.Archive#await}. */
-    record Wait(PartitionRef ref, long incarnation, long fromOffset, long endOffset) {}
+    record Wait(PartitionRef ref, long incarnation, long epoch, long fromOffset, long endOffset) {}
 
     /** @param settled whether there is no point in asking again */
     record Waited(boolean archived, boolean settled, End end) {}

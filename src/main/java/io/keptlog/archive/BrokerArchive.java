@@ -55,6 +55,12 @@ public final class BrokerArchive implements RunningArchive {
     /** A change of the archiving broker normally takes less. */
     private static final Duration SILENCE_MAX = Duration.ofSeconds(30);
 
+    /** Commits can fail on one broker alone, for example with a mount that is read-only. If they fail on all, the turn goes round. */
+    private static final Duration FAILING_MAX = Duration.ofMinutes(1);
+
+    /** For another broker to take a turn that this one has given up. */
+    private static final Duration STAND_BACK = Duration.ofSeconds(3);
+
     private final @Nullable ArchiveSettings settings;
     private final ArchivedCluster cluster;
     private final InstantSource clock;
@@ -65,6 +71,7 @@ public final class BrokerArchive implements RunningArchive {
     private final CountDownLatch waitsEnded = new CountDownLatch(1);
     private final Map<PartitionRef, End> ends = new ConcurrentHashMap<>();
 
+    private volatile Deadline standBack = Deadline.inNanos(0);
     private volatile @Nullable Choice chosen;
     private volatile @Nullable ArchiveTurn turn;
     private volatile @Nullable News news;
@@ -101,7 +108,7 @@ public final class BrokerArchive implements RunningArchive {
 
     private void round() {
         try {
-            elect(cluster.isServing());
+            elect(cluster.isServing() && standBack.passed());
             if (exists()) {
                 found.accept(this);
                 poll();
@@ -125,8 +132,9 @@ public final class BrokerArchive implements RunningArchive {
         ArchiveTurn current = turn;
         if (current != null && !current.id().equals(election.turn())) {
             abandon(current, "its session with the metadata store has ended");
-        } else if (current != null && current.anotherReachesStore() && own != null && own.fresh() && !own.reaches()) {
-            abandon(current, "it cannot reach the archive, and another broker can");
+        } else if (current != null && own != null && shouldGiveWay(current, own)) {
+            abandon(current, "its commits fail, and another broker can reach the archive");
+            standBack = Deadline.in(STAND_BACK);
             cluster.endTurn();
             return;
         }
@@ -136,6 +144,11 @@ public final class BrokerArchive implements RunningArchive {
             turn = begun;
             begun.archiver().start();
         }
+    }
+
+    private static boolean shouldGiveWay(ArchiveTurn current, ArchiveProbe.Result own) {
+        boolean hopeless = current.failingFor().compareTo(FAILING_MAX) > 0 || (own.fresh() && !own.reaches());
+        return current.anotherReachesStore() && hopeless;
     }
 
     private static String archiveId(@Nullable Choice choice) {
@@ -207,7 +220,13 @@ public final class BrokerArchive implements RunningArchive {
 
     @Override
     public boolean await(PartitionRef ref, long incarnation, long fromOffset, long endOffset, Deadline deadline) {
-        var request = new Request(null, new Wait(ref, incarnation, fromOffset, endOffset));
+        return await(ref, incarnation, 0, fromOffset, endOffset, deadline);
+    }
+
+    @Override
+    public boolean await(
+            PartitionRef ref, long incarnation, long epoch, long fromOffset, long endOffset, Deadline deadline) {
+        var request = new Request(null, new Wait(ref, incarnation, epoch, fromOffset, endOffset));
         do {
             try {
                 Waited waited = ask(

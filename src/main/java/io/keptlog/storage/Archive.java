@@ -24,6 +24,15 @@ public interface Archive {
      */
     boolean await(PartitionRef ref, long incarnation, long fromOffset, long endOffset, Deadline deadline);
 
+    /**
+     * The same for messages that were stored in this epoch. If bookies lose the end of a log, its offsets are used again, and the archive has other messages
+     * there until it notices.
+     */
+    default boolean await(
+            PartitionRef ref, long incarnation, long epoch, long fromOffset, long endOffset, Deadline deadline) {
+        return await(ref, incarnation, fromOffset, endOffset, deadline);
+    }
+
     /** The messages of a partition that are not in the archive. */
     AtRisk behind(PartitionLog log);
 

@@ -46,7 +46,7 @@ function explain(explained, inCluster) {
   return card(
     'What a failure would lose right now',
     h('p', {class: 'hint'}, inCluster ? policy?.cluster : policy?.text),
-    h('ul', {class: 'failures'}, explained.failures.map((one) => (one.failure === 'device_loss' && explained.archive ? archiveCard(one, explained.archive) : failureCard(one)))),
+    h('ul', {class: 'failures'}, explained.failures.map((one) => (['device_loss', 'cluster_loss'].includes(one.failure) && explained.archive ? archiveCard(one, explained.archive) : failureCard(one)))),
     device && device.tone !== 'good' && h('p', {class: 'reason'}, 'Disk check: ', pill(device.text, device.tone), ` ${explained.device.doubts.map(spaced).join(', ')}. This disk may lose data after fsync.`),
   );
 }

@@ -25,7 +25,10 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
+import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
+import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.ArchivedCluster;
 import io.keptlog.storage.ArchivedCluster.Frame;
@@ -47,6 +50,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.UnaryOperator;
@@ -234,6 +238,57 @@ class ClusterArchiveTest {
         Contents restored = Machine.restored(store);
         assertThat(restored.offsets().get(ref(0)).getFirst().offset())
                 .isLessThan(restored.messages().get(ref(0)).size());
+    }
+
+    @Test
+    void noMomentHasADeadLetterWithoutItsOriginal() throws IOException {
+        PartitionSpec like = log(0).spec();
+        var dead = new PartitionSpec(new PartitionRef(topic.streamId(), 1, 0), 4712, like.options());
+        TopicOptions options =
+                first.catalog().state().findTopic(topic.streamId(), 0).options();
+        first.logs().prepare(List.of(dead));
+        first.catalog()
+                .change(state -> new CatalogChange.TopicCreated(
+                        topic.streamId(), 1, 1, "dead", options, List.of(new PartitionEntry(0, 1, 4712))));
+        var group = new GroupOptions(
+                GroupOptions.DEFAULT.order(),
+                0,
+                1_000,
+                0,
+                0,
+                1,
+                new GroupOptions.DeadLetterTopic(1, 1, 0, 1),
+                GroupOptions.DEFAULT.onDeadLetter(),
+                0,
+                false,
+                null,
+                0,
+                Set.of());
+        first.catalog()
+                .change(state ->
+                        new CatalogChange.GroupCreated(topic.streamId(), 0, new GroupEntry(0, 1, "g", group, false)));
+        commitAll();
+        long originals = log(0).status().endOffset();
+
+        // Each broker reads the ends of its partitions at another time. At worst, that of the dead letters comes last.
+        faults.put("tails", answer -> {
+            log(0).append(TestBatches.batch(1, 10), soon());
+            LocalCluster.log(first, dead.ref()).append(TestBatches.batch(1, 10), soon());
+            return ((List<?>) answer)
+                    .stream()
+                            .map(Tail.class::cast)
+                            .map(tail -> tail.ref().equals(dead.ref())
+                                    ? first.forArchive()
+                                            .tails(List.of(dead), soon())
+                                            .getFirst()
+                                    : tail)
+                            .toList();
+        });
+        commitAll();
+
+        assertThat(newest().logs().get(dead.ref()).endOffset())
+                .isPositive()
+                .isLessThanOrEqualTo(newest().logs().get(ref(0)).endOffset() - originals);
     }
 
     @Test

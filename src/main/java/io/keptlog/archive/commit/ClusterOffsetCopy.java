@@ -32,20 +32,19 @@ final class ClusterOffsetCopy {
     private JournalCopy copy = JournalCopy.EMPTY;
     private long bytes;
 
-    /** The size after the first moment; 0 until the second begins. */
-    private long stateBytes;
+    /** The size when the copy had first caught up; −1 before. */
+    private long stateBytes = -1;
 
     /** @param hasRecords whether the copy has any of this partition */
     private record Known(Incarnation incarnation, long mark, boolean hasRecords) {}
 
     /** Call first for each moment. Forgets all other partitions. */
     void begin(List<PartitionSpec> specs) {
-        stateBytes = stateBytes == 0 ? bytes : stateBytes;
-        if (bytes - stateBytes > Math.max(SMALL_BYTES, stateBytes)) {
+        if (stateBytes >= 0 && bytes - stateBytes > Math.max(SMALL_BYTES, stateBytes)) {
             partitions.clear();
             copy = JournalCopy.EMPTY;
             bytes = 0;
-            stateBytes = 0;
+            stateBytes = -1;
         }
         Set<Incarnation> wanted = specs.stream().map(Incarnation::of).collect(Collectors.toSet());
         add(partitions.values().stream()
@@ -54,6 +53,11 @@ final class ClusterOffsetCopy {
                 .toList());
         partitions.values().removeIf(known -> !wanted.contains(known.incarnation));
         wanted.forEach(one -> partitions.putIfAbsent(one.ref(), new Known(one, 0, false)));
+    }
+
+    /** Call when no owner that answers has more to tell. */
+    void caughtUp() {
+        stateBytes = stateBytes < 0 ? bytes : stateBytes;
     }
 
     OffsetsKnown known(PartitionSpec spec) {

@@ -146,11 +146,18 @@ public final class ClusterSource implements Source {
                     .filter(ArchivedCluster.OffsetChanges::complete)
                     .forEach(answer -> open.remove(answer.ref()));
             open.values().removeIf(this::isDeleted);
-            // Large states come in several answers. One that never ends is continued with the next moment.
-            if (answers.isEmpty() ? !awaitOwners(open.keySet(), silent, deadline) : deadline.passed()) {
+            if (answers.isEmpty() && !awaitOwners(open.keySet(), silent, deadline)) {
                 break;
             }
+            // A large state comes in several answers, and the next moment goes on with it.
+            if (deadline.passed() && !open.isEmpty()) {
+                if (answers.stream().allMatch(ArchivedCluster.OffsetChanges::complete)) {
+                    break;
+                }
+                return open.keySet();
+            }
         }
+        offsets.caughtUp();
         return open.keySet();
     }
 

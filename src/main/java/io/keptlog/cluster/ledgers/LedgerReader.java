@@ -237,6 +237,9 @@ final class LedgerReader implements AutoCloseable {
             StoredFrame near = recent.find(next);
             long unused = near == null ? scan(next, endOffset, deadline, take) : take.applyAsLong(near);
         }
+        if (!found.isEmpty()) {
+            locator.rememberEnd(found.getLast());
+        }
         return found;
     }
 

@@ -48,6 +48,14 @@ final class OffsetLocator {
         }
     }
 
+    /** Spares the search for a reader that goes on behind this frame. The entry after it need not exist. */
+    void rememberEnd(StoredFrame frame) {
+        places.putIfAbsent(
+                frame.endOffset(),
+                new Place(frame.place().ledgerId(), frame.place().entryId() + 1));
+        trim();
+    }
+
     private void remember(StoredFrame frame) {
         places.put(frame.baseOffset(), frame.place());
         trim();

@@ -58,7 +58,12 @@ public final class ArchiveService {
         return archive != null
                 && receipts.stream()
                         .allMatch(one -> archive.await(
-                                one.partition(), one.incarnation(), one.baseOffset(), one.endOffset(), deadline));
+                                one.partition(),
+                                one.incarnation(),
+                                one.epoch(),
+                                one.baseOffset(),
+                                one.endOffset(),
+                                deadline));
     }
 
     /** The same for everything before a flush. */
