@@ -20,8 +20,8 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: the server cannot commit to its archive"
-          description: "The loss of the disk would cost everything since the last commit, and retention waits. GET /durability says why (docs/backup.md, Watching it)."
+          summary: "{{ $labels.instance }}: the server or its cluster cannot commit to the archive"
+          description: "The loss of the disk, or of the cluster, would cost everything since the last commit, and retention waits. GET /durability says why (docs/backup.md, Watching it)."
       - alert: KeptlogArchiveBehind
         expr: keptlog_archive_behind_seconds > 300
         for: 5m
@@ -34,14 +34,14 @@ groups:
         for: 20m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: the archive would not bring the messages back after the loss of the disk"
+          summary: "{{ $labels.instance }}: the archive would not bring the messages back"
           description: "The first upload is not complete, objects are damaged, or it is on the same device. GET /durability says which (docs/backup.md, Watching it)."
       - alert: KeptlogArchiveHasHoles
         expr: keptlog_archive_holes > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: retention has deleted messages before they were archived"
-          description: "The disk was nearly full while the archive was behind. GET /durability names the offsets (docs/backup.md, Watching it)."
+          description: "The server's disk, or that of a bookie, was nearly full while the archive was behind. GET /durability names the offsets (docs/backup.md, Watching it)."
       - alert: KeptlogArchiveDamaged
         expr: max_over_time(keptlog_archive_damaged_objects[1h]) > 0
         labels: {severity: warning}
