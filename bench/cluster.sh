@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Measures produce through a broker, and a restore into a cluster, against a raw BookKeeper client on the same bookies; the tables are printed and left in
 # target/cluster-bench.md and target/cluster-restore-bench.md. Only the restore: bench/cluster.sh -Dit.test=ClusterRestoreBenchIT
+# ClusterArchiveBenchIT measures what an archive costs, and leaves target/cluster-archive-bench.md.
 # Seconds per measurement: bench/cluster.sh -Dbench.seconds=5
 set -euo pipefail
 cd "$(dirname "$0")/.."
-exec mvn -B -ntp -Pbench verify -Dit.test=ClusterBenchIT,ClusterRestoreBenchIT "$@"
+exec mvn -B -ntp -Pbench verify -Dit.test=ClusterBenchIT,ClusterRestoreBenchIT,ClusterArchiveBenchIT "$@"
