@@ -121,6 +121,7 @@ class WritableAgainIT {
             run.awaitWrites("the start");
             boolean good = true;
             for (String fault : arguments[1].split(",")) {
+                run.probes.forEach(probe -> probe.lastFailure = "");
                 String[] words = fault.split(":");
                 run.disturb(run.cluster.names(words[0]).subList(0, 2), Kind.valueOf(words[1]));
                 good &= run.awaitWrites(fault).compareTo(Pauses.RECOVERY_MAX) <= 0;
