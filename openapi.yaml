@@ -4954,7 +4954,7 @@ components:
           description: "Whether there are more than these 1,000."
     Archive:
       type: object
-      description: The second place of a single node.
+      description: The second place of a node or a cluster.
       properties:
         behind:
           $ref: "#/components/schemas/AtRisk"
@@ -6119,7 +6119,7 @@ components:
         failure:
           type: string
           description: "process_crash, power_loss, device_loss, or loss_of_1_bookie\
-            \ and so on."
+            \ and so on, or cluster_loss."
           example: power_loss
         verdict:
           type: string

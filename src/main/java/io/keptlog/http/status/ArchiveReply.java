@@ -9,7 +9,7 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-@Schema(name = "Archive", description = "The second place of a single node.")
+@Schema(name = "Archive", description = "The second place of a node or a cluster.")
 record ArchiveReply(
         @Schema(
                         description =

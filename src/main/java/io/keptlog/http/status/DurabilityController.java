@@ -268,7 +268,8 @@ class DurabilityController {
         @Schema(name = "FailureVerdict")
         public record Failure(
                 @Schema(
-                                description = "process_crash, power_loss, device_loss, or loss_of_1_bookie and so on.",
+                                description =
+                                        "process_crash, power_loss, device_loss, or loss_of_1_bookie and so on, or cluster_loss.",
                                 example = "power_loss")
                         String failure,
                 @Schema(
