@@ -22,6 +22,8 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Several requests under way for one partition. */
 class ClientPipelineTest extends ClientFixture {
@@ -35,8 +37,8 @@ class ClientPipelineTest extends ClientFixture {
         return client.newProducer().batchBytes(1);
     }
 
-    /** Sends a, b and c, and lets them meet these faults once all of them are under way. */
-    private List<CompletableFuture<Receipt>> threeUnderWay(Producer producer, Fault... faults) {
+    /** Sends a, b, c and so on, which meet these faults once all of them are under way. */
+    private List<CompletableFuture<Receipt>> underWay(Producer producer, Fault... faults) {
         List<CompletableFuture<Receipt>> results = new ArrayList<>();
         long before = proxy.count(BATCH);
         for (Fault fault : faults) {
@@ -66,7 +68,7 @@ class ClientPipelineTest extends ClientFixture {
             FaultyProxy.relay(exchange, reply);
             refused.countDown();
         };
-        var results = threeUnderWay(oneByOne().build(), proxy.holdUntil(refused, proxy::pass), early, early);
+        var results = underWay(oneByOne().build(), proxy.holdUntil(refused, proxy::pass), early, early);
 
         assertThat(offsets(results)).containsExactly(0L, 1L, 2L);
         assertThat(statuses).containsExactly(409, 409);
@@ -86,7 +88,7 @@ class ClientPipelineTest extends ClientFixture {
             FaultyProxy.relay(exchange, reply);
         };
         Producer producer = oneByOne().build();
-        threeUnderWay(producer, slowReply, slowReply, (exchange, body) -> {
+        underWay(producer, slowReply, slowReply, (exchange, body) -> {
                     proxy.pass(exchange, body);
                     last.countDown();
                 })
@@ -110,7 +112,7 @@ class ClientPipelineTest extends ClientFixture {
         Fault forbidden = FaultyProxy.refuse(403, "unauthorized", 0);
         Producer producer = oneByOne().build();
         var secondTry = new CountDownLatch(1);
-        var results = threeUnderWay(producer, proxy::pass, proxy.holdUntil(secondTry, forbidden), stray);
+        var results = underWay(producer, proxy::pass, proxy.holdUntil(secondTry, forbidden), stray);
         proxy.next(BATCH, forbidden);
         secondTry.countDown();
         producer.flush();
@@ -122,6 +124,18 @@ class ClientPipelineTest extends ClientFixture {
         assertThat(texts(stored())).containsExactly("a", "c");
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aBatchThatAProxyRepeatedAndWhoseCopyWasTurnedAwayIsStoredOnce(boolean followerIsConfirmed) {
+        Fault repeated = (exchange, body) -> {
+            proxy.forward(exchange, body);
+            FaultyProxy.refuse(429, "too_many_requests", 0).apply(exchange, body);
+        };
+        var results = underWay(oneByOne().build(), repeated, followerIsConfirmed ? proxy::pass : proxy.loseReply());
+        assertThat(offsets(results)).containsExactly(0L, 1L);
+        assertThat(texts(stored())).containsExactly("a", "b");
+    }
+
     @Test
     void followersOfALostBatchAreStoredOnce() {
         Producer producer = oneByOne().build();
@@ -131,7 +145,7 @@ class ClientPipelineTest extends ClientFixture {
             exchange.getResponseBody()
                     .write("{\"confirmations\":[{\"base_offset\":1,\"end_offset\":2}]}".getBytes(UTF_8));
         };
-        var results = threeUnderWay(producer, lost, proxy.loseReply(), proxy.loseReply());
+        var results = underWay(producer, lost, proxy.loseReply(), proxy.loseReply());
         assertThat(offsets(results)).containsExactly(1L, 1L, 2L);
         assertThat(texts(stored())).containsExactly("kept", "b", "c");
     }
@@ -140,7 +154,7 @@ class ClientPipelineTest extends ClientFixture {
     void aServerThatKnowsNoFollowersGetsOneRequestAtATime() {
         Fault unknown = FaultyProxy.refuse(400, "invalid_command", 0);
         Producer producer = oneByOne().build();
-        var results = threeUnderWay(producer, proxy::pass, unknown, unknown);
+        var results = underWay(producer, proxy::pass, unknown, unknown);
         assertThat(offsets(results)).containsExactly(0L, 1L, 2L);
         offsets(IntStream.range(0, 20).mapToObj(i -> send(producer, "x")).toList());
         assertThat(proxy.count(FOLLOWER)).isEqualTo(2);
@@ -150,7 +164,7 @@ class ClientPipelineTest extends ClientFixture {
     void closingSaysWhichMessagesWereUnderWay() {
         Fault never = proxy.holdUntil(new CountDownLatch(1), proxy::pass);
         Producer producer = oneByOne().requestsPerPartition(3).build();
-        var results = threeUnderWay(producer, never, never, never);
+        var results = underWay(producer, never, never, never);
         results.add(send(producer, "d"));
         producer.close(Duration.ZERO);
         assertThat(results)

@@ -2,6 +2,7 @@
 package io.keptlog.client;
 
 import io.keptlog.client.internal.Answer;
+import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -40,6 +41,10 @@ final class Flight {
             @Nullable Throwable failure) {
         boolean changedNothing() {
             return failure instanceof IOException known && Connection.changedNothing(known);
+        }
+
+        boolean wasTurnedAway() {
+            return failure instanceof ServerRefused refused && refused.isTransient();
         }
     }
 

@@ -339,6 +339,7 @@ final class PartitionSender implements Runnable {
     private void failed(Attempt attempt, IOException failure) {
         lastFailure = failure;
         oneAtATimeUntilNanos = System.nanoTime() + shared.oneAtATime().toNanos();
+        markFlightsInDoubt();
         keepOnlyFlightsInDoubt();
         Flight flight = attempt.flight();
         if (!attempt.follows()
@@ -354,14 +355,30 @@ final class PartitionSender implements Runnable {
         }
     }
 
+    /**
+     * A confirmation behind a failure is asked for again, because the server may have lost both since. A proxy may have repeated a request, so
+     * that the server stored it and turned its copy away; such a batch and its followers must keep their numbers.
+     */
+    private void markFlightsInDoubt() {
+        boolean confirmed = false;
+        boolean laterInDoubt = false;
+        for (Iterator<Flight> all = flights.descendingIterator(); all.hasNext(); ) {
+            Flight flight = all.next();
+            Result result = flight.result;
+            if (result != null) {
+                confirmed |= result.failure() == null;
+                flight.inDoubt |= confirmed || !result.changedNothing() || (laterInDoubt && result.wasTurnedAway());
+            }
+            laterInDoubt |= flight.inDoubt;
+            flight.result = null;
+        }
+    }
+
     /** A batch that is certainly not stored goes back into the queue, and so do those behind it, which cannot be stored without it. */
     private void keepOnlyFlightsInDoubt() {
         boolean behindAGap = false;
         for (Iterator<Flight> all = flights.iterator(); all.hasNext(); ) {
             Flight flight = all.next();
-            // A confirmation behind a failure is asked for again, because the server may have lost both since.
-            flight.inDoubt |= flight.result != null && !flight.result.changedNothing();
-            flight.result = null;
             behindAGap |= !flight.inDoubt;
             if (behindAGap) {
                 epochIsSpent |= flight.inDoubt;

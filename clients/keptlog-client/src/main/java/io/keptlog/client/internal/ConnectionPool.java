@@ -83,7 +83,7 @@ final class ConnectionPool implements AutoCloseable {
     private synchronized @Nullable Entry takeIdle(Endpoint server, long deadlineNanos) {
         for (Iterator<Entry> entries = idle.iterator(); entries.hasNext(); ) {
             Entry entry = entries.next();
-            if (entry.connection.server().equals(server)) {
+            if (entry.connection.server().url().equals(server.url())) {
                 entries.remove();
                 closeAt(entry, deadlineNanos);
                 return entry;
@@ -162,28 +162,36 @@ final class ConnectionPool implements AutoCloseable {
     }
 
     private synchronized void watch() {
-        while (!all.isEmpty()) {
-            long nowNanos = System.nanoTime();
-            long waitNanos = idleNanos;
-            for (Entry entry : all.toArray(new Entry[0])) {
-                long leftNanos = entry.deadlineNanos - nowNanos;
-                if (leftNanos > 0) {
-                    waitNanos = Math.min(waitNanos, leftNanos);
-                } else {
-                    entry.overdue = true;
-                    idle.removeLastOccurrence(entry);
-                    discard(entry);
-                }
-            }
-            nextLookNanos = nowNanos + waitNanos;
-            try {
+        try {
+            while (!all.isEmpty()) {
+                long nowNanos = System.nanoTime();
+                long waitNanos = closeOverdue(nowNanos);
+                nextLookNanos = nowNanos + waitNanos;
                 TimeUnit.NANOSECONDS.timedWait(this, all.isEmpty() ? 0 : waitNanos);
-            } catch (InterruptedException e) {
-                // Without this thread, no request would have a deadline. The next one starts another.
-                closeAll();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } finally {
+            // Without this thread, no request would have a deadline. The next connection starts another.
+            watched = false;
+            closeAll();
+        }
+    }
+
+    /** Returns the time until the next deadline. */
+    private long closeOverdue(long nowNanos) {
+        long waitNanos = idleNanos;
+        for (Entry entry : all.toArray(new Entry[0])) {
+            long leftNanos = entry.deadlineNanos - nowNanos;
+            if (leftNanos > 0) {
+                waitNanos = Math.min(waitNanos, leftNanos);
+            } else {
+                entry.overdue = true;
+                idle.removeLastOccurrence(entry);
+                discard(entry);
             }
         }
-        watched = false;
+        return waitNanos;
     }
 
     private void closeAll() {

@@ -41,12 +41,14 @@ import org.jspecify.annotations.Nullable;
  * from another thread ends every call, and so does an interrupt. Otherwise for one thread at a time.
  */
 final class HttpConnection {
-    /** A small request takes one system call, and a large one leaves in such pieces while it is put together. */
-    private static final int PIECE_BYTES = 64 << 10;
+    /** In each direction. A request that fits takes one system call. */
+    private static final int BUFFER_BYTES = 16 << 10;
+    /** A large body leaves in such pieces while it is put together. */
+    private static final int PIECE_BYTES = 128 << 10;
 
     private static final Http1Config CONFIG = Http1Config.custom()
-            .setBufferSize(PIECE_BYTES)
-            .setChunkSizeHint(PIECE_BYTES)
+            .setBufferSize(BUFFER_BYTES)
+            .setChunkSizeHint(BUFFER_BYTES)
             .setMaxLineLength(16 << 10)
             .setMaxHeaderCount(1_000)
             .build();
@@ -153,12 +155,22 @@ final class HttpConnection {
         try {
             http.sendRequestHeader(head);
             if (body.length() > 0) {
-                head.setEntity(new EntityTemplate(body.length(), null, null, out -> body.writeTo(new InPieces(out))));
+                head.setEntity(new EntityTemplate(body.length(), null, null, out -> write(body, out)));
                 http.sendRequestEntity(head);
             }
             http.flush();
         } catch (HttpException e) {
             throw new IllegalArgumentException("The request is not valid HTTP.", e);
+        }
+    }
+
+    private void write(Body body, OutputStream out) throws IOException {
+        if (body.length() <= BUFFER_BYTES) {
+            body.writeTo(out);
+        } else {
+            var pieces = new InPieces(out, (int) Math.min(body.length(), PIECE_BYTES));
+            body.writeTo(pieces);
+            pieces.flush();
         }
     }
 
@@ -203,11 +215,12 @@ final class HttpConnection {
     /** Looks for a response after each piece of a body, because a server that refuses a large request may read no more of it. */
     private final class InPieces extends OutputStream {
         private final OutputStream out;
-        /** The head is in the first piece. */
-        private int room = PIECE_BYTES / 2;
+        private final byte[] piece;
+        private int filled;
 
-        InPieces(OutputStream out) {
+        InPieces(OutputStream out, int pieceBytes) {
             this.out = out;
+            this.piece = new byte[pieceBytes];
         }
 
         @Override
@@ -218,19 +231,24 @@ final class HttpConnection {
         @Override
         public void write(byte[] bytes, int offset, int length) throws IOException {
             for (int done = 0; done < length; ) {
-                if (room == 0) {
-                    nextPiece();
+                if (filled == piece.length) {
+                    flush();
+                    stopIfAnswered();
                 }
-                int count = Math.min(length - done, room);
-                out.write(bytes, offset + done, count);
-                room -= count;
+                int count = Math.min(length - done, piece.length - filled);
+                System.arraycopy(bytes, offset + done, piece, filled, count);
+                filled += count;
                 done += count;
             }
         }
 
-        private void nextPiece() throws IOException {
-            out.flush();
-            room = PIECE_BYTES;
+        @Override
+        public void flush() throws IOException {
+            out.write(piece, 0, filled);
+            filled = 0;
+        }
+
+        private void stopIfAnswered() throws IOException {
             // Bytes on the socket may also be those of TLS itself.
             if (channel.socket().getInputStream().available() > 0 && http.isDataAvailable(Timeout.ONE_MILLISECOND)) {
                 early = finalOrNull();
