@@ -67,6 +67,7 @@ class DeploymentFilesIT {
         configuration.load(new StringReader(original));
         configuration.setProperty("metadataServiceUri", metadataUri);
         configuration.putIfAbsent("advertisedAddress", HOST);
+        configuration.setProperty("allowLoopback", "true");
         configuration.setProperty("bookiePort", Integer.toString(port));
         configuration.setProperty("httpServerPort", Integer.toString(FreePorts.next()));
         configuration.setProperty(
