@@ -1777,6 +1777,11 @@ paths:
               schema:
                 type: string
                 format: binary
+            application/vnd.keptlog.records:
+              schema:
+                type: string
+                format: binary
+                description: The binary form of docs/formats.md.
           description: The claim. The headers that describe it come only with application/octet-stream.
           headers:
             Keptlog-Ack:
@@ -2795,6 +2800,11 @@ paths:
             application/json:
               schema:
                 $ref: "#/components/schemas/EventPage"
+            application/vnd.keptlog.records:
+              schema:
+                type: string
+                format: binary
+                description: The binary form of docs/formats.md.
             application/x-ndjson:
               schema:
                 type: string
@@ -2850,7 +2860,9 @@ paths:
         schema:
           type: string
       - description: "One event for each line, for each element of a JSON array, or\
-          \ for the whole body. By default the content type decides."
+          \ for the whole body. records is the binary form of docs/formats.md, whose\
+          \ content type is application/vnd.keptlog.records; a wrong checksum in it\
+          \ is 400 checksum_mismatch. By default the content type decides."
         in: query
         name: split
         schema:
@@ -2859,6 +2871,7 @@ paths:
           - lines
           - array
           - none
+          - records
       - description: The key of all events. It chooses their partition.
         in: query
         name: key
@@ -3059,6 +3072,11 @@ paths:
               description: How many partitions the topic has.
               schema:
                 type: integer
+            Keptlog-Stored-Compression:
+              description: "For the binary form: the topic's compression, if it has\
+                \ one."
+              schema:
+                type: string
         "202":
           description: "Appended, without waiting for storage."
         "400":

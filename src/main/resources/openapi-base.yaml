@@ -70,6 +70,7 @@ paths:
           content:
             application/json: {schema: {$ref: "#/components/schemas/Claim"}}
             application/octet-stream: {schema: {type: string, format: binary}}
+            application/vnd.keptlog.records: {schema: {type: string, format: binary, description: The binary form of docs/formats.md.}}
         "204":
           description: There is nothing to claim, or the group is paused.
           headers:
@@ -279,6 +280,7 @@ paths:
             Keptlog-Cursor: {description: "The cursor, if the reply has lines.", schema: {type: string}}
           content:
             application/json: {schema: {$ref: "#/components/schemas/EventPage"}}
+            application/vnd.keptlog.records: {schema: {type: string, format: binary, description: The binary form of docs/formats.md.}}
             application/x-ndjson: {schema: {type: string}}
             text/event-stream: {schema: {type: string}}
     post:
@@ -292,8 +294,10 @@ paths:
       parameters:
         - name: split
           in: query
-          description: One event for each line, for each element of a JSON array, or for the whole body. By default the content type decides.
-          schema: {type: string, enum: [lines, array, none]}
+          description: >-
+            One event for each line, for each element of a JSON array, or for the whole body. records is the binary form of docs/formats.md, whose
+            content type is application/vnd.keptlog.records; a wrong checksum in it is 400 checksum_mismatch. By default the content type decides.
+          schema: {type: string, enum: [lines, array, none, records]}
         - {name: key, in: query, description: The key of all events. It chooses their partition., schema: {type: string}}
         - {name: key_from, in: query, description: "A JSON pointer to each event's key, such as /customer/id.", schema: {type: string}}
         - name: partition_id
@@ -375,6 +379,7 @@ paths:
           headers:
             Iggy-Durability: {description: replicated or persisted., schema: {type: string}}
             Keptlog-Partitions-Count: {description: How many partitions the topic has., schema: {type: integer}}
+            Keptlog-Stored-Compression: {description: "For the binary form: the topic's compression, if it has one.", schema: {type: string}}
         "202":
           description: Appended, without waiting for storage.
         "409":

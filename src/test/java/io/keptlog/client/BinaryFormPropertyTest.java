@@ -32,6 +32,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
 import java.math.BigInteger;
 import java.nio.ByteBuffer;
 import java.time.Instant;
@@ -144,6 +145,23 @@ class BinaryFormPropertyTest {
                 assertThat(refused).hasMessageMatching("(?s)The (reply|event) .*");
             }
         });
+    }
+
+    @Test
+    void theCopyOfADeadLetterTravelsWithFewerAttributesAndItsOwnChecksum() throws IOException {
+        var original = new EventAttributes("k".getBytes(UTF_8), "text/plain", List.of());
+        var builder = new BatchBuilder(pool, 0);
+        builder.attributes(new EventAttributes(
+                original.key(), original.contentType(), List.of(new EventAttributes.Header(new byte[3], new byte[4]))));
+        builder.begin();
+        builder.payload("job".getBytes(UTF_8), 0, 3);
+        builder.end(0, 9, 5);
+        var copy = new RecordReader(run(builder.build()));
+        assertThat(copy.next()).isTrue();
+        Event event = new RecordDecoder(copy.recordWith(original).toArray(ValueLayout.JAVA_BYTE))
+                .next(new RecordDecoder.Run(0, Instant.EPOCH, 1), 0);
+        assertThat(List.of(event.id(), event.key(), event.contentType(), event.text(), event.headers()))
+                .containsExactly("9", "k", "text/plain", "job", List.of());
     }
 
     @Test

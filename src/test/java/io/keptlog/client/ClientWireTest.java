@@ -186,6 +186,27 @@ class ClientWireTest extends ClientFixture {
         assertThat(bytes.get()).isLessThan(300_000);
     }
 
+    @Test
+    void theInflatedBlocksOfManyShortPagesCountAgainstTheirReply() throws Exception {
+        direct.admin().createTopic(stream, "packed", 1, Map.of("stored_compression", "lz4"));
+        call(
+                "POST",
+                Connection.topicPath(stream, "packed") + "/events?split=lines",
+                ("x".repeat(200) + "\n").repeat(900));
+        Fault greedy = proxy.withHeader("Accept", Records.TYPE + ";pages=64");
+        proxy.next("/events", greedy, greedy, greedy);
+        Reader reader = client.newReader(stream, "packed")
+                .limit(1)
+                .prefetch(false)
+                .nanoClock(() -> 0)
+                .build();
+        for (long offset = 0; offset < 40; offset++) {
+            assertThat(reader.poll(PATIENCE).events()).extracting(Event::offset).containsExactly(offset);
+        }
+        // Each page pins a block of 64 KiB, and a reply about 1 MiB.
+        assertThat(proxy.count("/events")).isEqualTo(3);
+    }
+
     private static byte[] flipped(byte[] body) {
         body[new String(body, ISO_8859_1).indexOf("precious")] ^= 1;
         return body;

@@ -4,11 +4,19 @@ package io.keptlog.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.Keptlog;
+import io.keptlog.client.KeptlogClient;
+import io.keptlog.client.Message;
+import io.keptlog.client.Producer;
+import io.keptlog.client.Reader;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -120,6 +128,52 @@ class ClusterHttpTest {
         sendEvents(client, topic, 200);
         assertThat(client.get(topic + "/events?wait=5s&cursor=" + cursor).at("/events"))
                 .hasSize(8);
+    }
+
+    @Test
+    void theJavaClientsRecordsPassThroughEitherBroker() {
+        try (ConfigurableApplicationContext second = startBroker("records");
+                KeptlogClient one = javaClientOf(server);
+                KeptlogClient other = javaClientOf(second)) {
+            LocalCluster.awaitSyncedBookies(clientOf(second), 3);
+            other.admin().createStream("records");
+            for (String codec : List.of("none", "lz4")) {
+                other.admin().createTopic("records", codec, 4, Map.of("stored_compression", codec));
+                List<String> sent = IntStream.range(0, 400)
+                        .mapToObj(i -> i + "x".repeat(300))
+                        .toList();
+                try (Producer producer = other.newProducer().build()) {
+                    sent.stream()
+                            .map(text -> producer.send(
+                                    "records", codec, Message.text(text).withKey(text)))
+                            .toList()
+                            .forEach(CompletableFuture::join);
+                }
+                for (KeptlogClient either : List.of(one, other)) {
+                    Reader reader = either.newReader("records", codec).limit(30).build();
+                    List<String> read = new ArrayList<>();
+                    Awaitility.await()
+                            .atMost(Duration.ofMinutes(1))
+                            .pollInterval(Duration.ofMillis(1))
+                            .until(() -> {
+                                reader.poll(Duration.ofSeconds(1)).events().forEach(event -> read.add(event.text()));
+                                return read.size() >= sent.size();
+                            });
+                    assertThat(read).containsExactlyInAnyOrderElementsOf(sent);
+                }
+            }
+            one.admin().deleteStream("records");
+        }
+    }
+
+    private static KeptlogClient javaClientOf(ConfigurableApplicationContext broker) {
+        return KeptlogClient.builder()
+                .urls("http://127.0.0.1:"
+                        + ((ServletWebServerApplicationContext) broker)
+                                .getWebServer()
+                                .getPort())
+                .password(Client.USERNAME, Client.PASSWORD)
+                .build();
     }
 
     @Test

@@ -44,6 +44,30 @@ public record EventPage(List<Part> parts, List<PartitionGap> gaps, String cursor
         return parts.stream().mapToInt(part -> part.slice.count()).sum();
     }
 
+    /** The heap that it pins. A few events pin all of their inflated block, and in a cluster all of their frame. */
+    long pinnedHeapBytes() {
+        long bytes = 0;
+        for (Part part : parts) {
+            for (Slice.RecordRun run : part.slice.runs()) {
+                bytes += pinnedBy(run);
+            }
+        }
+        return bytes;
+    }
+
+    private static long pinnedBy(Slice.RecordRun run) {
+        Slice.StoredBlock block = run.block();
+        if (block != null) {
+            return block.originalLength();
+        }
+        if (run.records().isNative()) {
+            return 0;
+        }
+        return run.records().heapBase().orElse(null) instanceof byte[] whole
+                ? whole.length
+                : run.records().byteSize();
+    }
+
     public long storedBytes() {
         return parts.stream().mapToLong(Part::storedBytes).sum();
     }

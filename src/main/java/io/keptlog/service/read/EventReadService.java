@@ -41,6 +41,8 @@ public final class EventReadService {
     private static final long PAGE_MAX_BYTES = 16L << 20;
     /** A read that has this much begins no further page. */
     private static final long NEXT_PAGES_BYTES = 2L << 20;
+    /** Nor does one that pins this much: it would take the partition's share of memory, and then wait for itself. */
+    private static final long NEXT_PAGES_HEAP_BYTES = 1L << 20;
 
     private static final int PAGES_MAX = 64;
 
@@ -124,9 +126,11 @@ public final class EventReadService {
     private static List<EventPage> withNextPages(EventPage first, TopicReader reader, int limit, int maxPages) {
         List<EventPage> pages = new ArrayList<>(List.of(first));
         long bytes = first.storedBytes();
+        long heapBytes = first.pinnedHeapBytes();
         try {
             while (pages.size() < Math.min(maxPages, PAGES_MAX)
                     && bytes < NEXT_PAGES_BYTES
+                    && heapBytes < NEXT_PAGES_HEAP_BYTES
                     && pages.getLast().count() == limit) {
                 EventPage page = reader.next(limit, PAGE_MAX_BYTES - bytes);
                 if (page.isEmpty()) {
@@ -134,6 +138,7 @@ public final class EventReadService {
                 }
                 pages.add(page);
                 bytes += page.storedBytes();
+                heapBytes += page.pinnedHeapBytes();
             }
         } catch (KeptlogException e) {
             LOG.debug("A reply ends early; its reader meets the cause with its next read: {}", e.reason());

@@ -193,8 +193,10 @@ public final class BlockTable {
         return at == end;
     }
 
-    /** A block as it is stored, for a client that inflates it itself. */
+    /** A block as it is stored, for a client that inflates it itself. It does not keep a frame on the heap alive. */
     public StoredBlock asStored(MemorySegment body, int block) {
-        return new StoredBlock(header.compression(), stored(body, block), firstOffset(block), originalLength(block));
+        MemorySegment slice = stored(body, block);
+        MemorySegment bytes = slice.isNative() ? slice : MemorySegment.ofArray(slice.toArray(ValueLayout.JAVA_BYTE));
+        return new StoredBlock(header.compression(), bytes, firstOffset(block), originalLength(block));
     }
 }

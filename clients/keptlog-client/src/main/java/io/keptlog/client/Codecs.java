@@ -52,7 +52,7 @@ final class Codecs {
             length = codec == LZ4
                     ? LZ4Factory.safeInstance().safeDecompressor().decompress(block, from, to - from, records, 0)
                     : Zstd.decompressByteArray(records, 0, originalLength, block, from, to - from);
-        } catch (LinkageError e) {
+        } catch (LinkageError | AssertionError e) {
             giveUp(codec, e);
             throw new IOException("A compression library cannot be loaded: " + e, e);
         } catch (RuntimeException e) {
@@ -80,7 +80,7 @@ final class Codecs {
         }
     }
 
-    private static void giveUp(int codec, LinkageError why) {
+    private static void giveUp(int codec, Error why) {
         if (codec == LZ4) {
             hasLz4 = false;
         } else {

@@ -88,7 +88,7 @@ public final class Message {
         return new Message(payload, key, contentType, rest, id, sending);
     }
 
-    /** Sets the id: a UUID, 32 hex digits, or a decimal number below 2^128. Otherwise the server chooses one. Ids do not prevent duplicates. */
+    /** Sets the id: a UUID, 32 hex digits, or a decimal number below 2^128. Otherwise it gets a unique one. Ids do not prevent duplicates. */
     public Message withId(@Nullable String id) {
         return new Message(payload, key, contentType, headers, id, sending);
     }
