@@ -80,7 +80,10 @@ final class Codecs {
         }
     }
 
-    private static void giveUp(int codec, Error why) {
+    private static synchronized void giveUp(int codec, Error why) {
+        if (!(codec == LZ4 ? hasLz4 : hasZstd)) {
+            return;
+        }
         if (codec == LZ4) {
             hasLz4 = false;
         } else {
