@@ -182,8 +182,10 @@ class ClusterIT {
     @Order(3)
     void aBrokerThatWasFrozenAcknowledgesOnlyWhatIsStored() throws Exception {
         String topic = cluster.createTopic("frozen", Map.of(), 4, "persisted");
-        try (var load = new Load(first, topic, 4, 8)) {
+        try (var streaming = new StreamingProducer(cluster.addresses, "frozen");
+                var load = new Load(first, topic, 4, 8)) {
             load.awaitAcked(200);
+            streaming.send(4_000);
             cluster.signal("broker-1", "STOP");
             try (var takeOver = new Load(second, topic, 4, 4)) {
                 takeOver.awaitAcked(200);
@@ -194,6 +196,7 @@ class ClusterIT {
                 load.close();
                 assertKept(second, topic, 4, load.acked);
                 assertKept(first, topic, 4, takeOver.acked);
+                streaming.assertAllStoredOnceAndInOrder(second);
             }
         }
     }
