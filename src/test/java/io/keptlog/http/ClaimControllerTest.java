@@ -123,6 +123,14 @@ class ClaimControllerTest {
         assertThat(WorkGroup.offsets(group.claim("prefetch=4294967295"))).containsExactly(2L);
     }
 
+    @Test
+    void aShortClaimHasALengthAndALongOneIsWhole() {
+        WorkGroup group = group("").fill("a", "x".repeat(5_000));
+        Reply first = group.claim("").has("/events/0/text", "a");
+        assertThat(first.header("Content-Length")).isEqualTo(Integer.toString(first.body().length));
+        group.claim("").has("/events/0/text", "x".repeat(5_000));
+    }
+
     private static String id(Reply claim) {
         return claim.json().path("claim_id").asString();
     }

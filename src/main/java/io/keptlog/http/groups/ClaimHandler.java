@@ -129,12 +129,8 @@ class ClaimHandler {
         try {
             if (raw) {
                 replyRaw(claimed, response);
-            } else if (form.equals(BinaryForm.MEDIA_TYPE)) {
-                response.setContentType(BinaryForm.TYPE);
-                records.writeClaim(claimed, response.getOutputStream());
             } else {
-                response.setContentType(MediaType.APPLICATION_JSON_VALUE);
-                writer.writeClaim(claimed, exactBytes, response.getOutputStream());
+                reply(claimed, form, exactBytes, response);
             }
             // Otherwise a short reply is sent, and fails, only after this method.
             response.getOutputStream().flush();
@@ -262,6 +258,19 @@ class ClaimHandler {
                         GroupOptions.LEASE_MIN_MILLIS,
                         GroupOptions.LEASE_MAX_MILLIS,
                         ErrorCode.INVALID_FORMAT));
+    }
+
+    private void reply(Claimed claimed, MediaType form, boolean exactBytes, HttpServletResponse response)
+            throws IOException {
+        var body = new ShortReply(response);
+        if (form.equals(BinaryForm.MEDIA_TYPE)) {
+            response.setContentType(BinaryForm.TYPE);
+            records.writeClaim(claimed, body);
+        } else {
+            response.setContentType(MediaType.APPLICATION_JSON_VALUE);
+            writer.writeClaim(claimed, exactBytes, body);
+        }
+        body.finish();
     }
 
     private void replyRaw(Claimed claimed, HttpServletResponse response) throws IOException {
