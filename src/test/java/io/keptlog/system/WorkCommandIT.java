@@ -97,6 +97,8 @@ class WorkCommandIT {
         command.addAll(UnpackedJar.command());
         command.addAll(List.of(
                 "work", "shop", "orders", "--group", group.name(), "--parallel", "4", "--keep-env", "KEPTLOG_WANTED"));
+        // Otherwise a kill could repeat several finished jobs of a key.
+        command.add("--no-prefetch");
         command.addAll(List.of(options));
         command.addAll(List.of("--", "sh", "-c", HANDLER, directory.toString()));
         Map<String, String> environment = Map.of(

@@ -78,6 +78,12 @@ public final class WorkCommand extends ServerCommand {
     private boolean untilEmpty;
 
     @Option(
+            names = "--no-prefetch",
+            description = "Claim one message at a time, so that a crash repeats only those that were running."
+                    + " Default: claim several while each takes less than 10 ms.")
+    private boolean noPrefetch;
+
+    @Option(
             names = "--timeout",
             paramLabel = "TIME",
             converter = Time.class,
@@ -221,6 +227,9 @@ public final class WorkCommand extends ServerCommand {
                     .concurrency(parallel)
                     .handlerTimeout(limit.plus(HANDLER_SLACK))
                     .shutdownTimeout(shutdownTimeout);
+            if (noPrefetch) {
+                settings.maxMessages(1);
+            }
             return lease == null ? settings : settings.lease(lease);
         } catch (IllegalArgumentException e) {
             throw new Misuse(Output.reason(e));

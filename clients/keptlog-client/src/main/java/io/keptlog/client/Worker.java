@@ -170,6 +170,7 @@ public final class Worker implements AutoCloseable {
             }
             return 0;
         } catch (IOException e) {
+            pace.reset();
             turns.share();
             if (isFinal(e)) {
                 stopFor(KeptlogException.of(e));
