@@ -429,6 +429,21 @@ class ClusterRestoreTest {
     }
 
     @Test
+    void onlyTheSameRequestGetsTheReportOfARestoreThatWasKilledAtItsVeryEnd() throws IOException {
+        var killedAtTheEnd = (ClusterWriter) Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {ClusterWriter.class}, (self, method, arguments) -> {
+                    if (method.getName().equals("dropNotes")) {
+                        throw new Killed();
+                    }
+                    return method.invoke(writer, arguments);
+                });
+        assertThatThrownBy(() -> restore(killedAtTheEnd, ALL)).isInstanceOf(Killed.class);
+
+        assertThatThrownBy(() -> restore(TAKE_OVER)).hasMessageContaining("is not empty");
+        assertThat(restore(ALL).partitions()).isEqualTo(2);
+    }
+
+    @Test
     void aStandbyThatHasLostItsLockChangesNothingInTheClusterThatTookOver() throws IOException {
         Standby standby = closedLater(standby());
         standby.catchUp();

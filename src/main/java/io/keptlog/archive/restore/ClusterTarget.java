@@ -18,6 +18,7 @@ import io.keptlog.storage.journal.ArchivedOffsets;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
@@ -93,9 +94,11 @@ final class ClusterTarget implements Target {
         return cluster.metadataUri();
     }
 
+    /** Brokers start as soon as the catalog is there, so nobody may have repeated a restore that was killed after that. */
     @Override
-    public @Nullable RestoreReport finish() throws IOException {
-        RestoreReport report = cluster.isReserved() ? null : note(cluster, REPORT, RestoreReport.class);
+    public @Nullable RestoreReport finish(Predicate<Plan> isOwn) throws IOException {
+        Plan done = cluster.isReserved() ? null : plan();
+        RestoreReport report = done == null || !isOwn.test(done) ? null : note(cluster, REPORT, RestoreReport.class);
         if (report == null) {
             cluster.requireEmpty();
         } else {

@@ -19,6 +19,7 @@ import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.concurrent.ThreadFactory;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** The data directory of a single node as the target of a restore. */
@@ -62,7 +63,7 @@ final class DirectoryTarget implements Target {
     }
 
     @Override
-    public @Nullable RestoreReport finish() throws IOException {
+    public @Nullable RestoreReport finish(Predicate<Plan> isOwn) throws IOException {
         return directory.finish();
     }
 

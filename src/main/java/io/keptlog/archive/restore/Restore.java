@@ -26,6 +26,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.ThreadFactory;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -137,7 +138,7 @@ public final class Restore {
     public RestoreReport run() throws IOException {
         ArchiveMarker marker = ArchiveMarker.read(store);
         try (Target target = opener.open()) {
-            RestoreReport report = target.finish();
+            RestoreReport report = target.finish(isOwn(marker));
             if (report != null) {
                 return report;
             }
@@ -147,10 +148,14 @@ public final class Restore {
                     boolean unused = restore(target, choose(target, marker), false, false);
                 }
             }
-            return Objects.requireNonNull(target.finish());
+            return Objects.requireNonNull(target.finish(isOwn(marker)));
         } catch (KeptlogException e) {
             throw new IOException(e.reason(), e);
         }
+    }
+
+    private Predicate<Plan> isOwn(ArchiveMarker marker) {
+        return plan -> plan.archive().equals(marker.id()) && plan.choice().equals(request.choice());
     }
 
     /** @return null when there is nothing to continue */
@@ -166,7 +171,7 @@ public final class Restore {
             }
             return null;
         }
-        if (!plan.archive().equals(marker.id()) || !plan.choice().equals(request.choice())) {
+        if (!isOwn(marker).test(plan)) {
             throw new IOException(target.address()
                     + " has an unfinished restore from another archive, or with another --until, --commit, --topic or --take-over."
                     + " Repeat that command, or " + target.kind().howToEmpty + ".");
@@ -401,6 +406,8 @@ public final class Restore {
                 new Restored(moment(chosen.state), chosen.plan.commit(), request.takeOver(), ends),
                 "Restored from commit " + chosen.plan.commit() + " of an archive. Missing: " + String.join(" ", missing)
                         + " Retention keeps the restored messages until this report is resolved"
-                        + (request.takeOver() && !toCluster ? ", or less than 10 % of the disk is free." : "."));
+                        + (request.takeOver()
+                                ? ", or less than 10 % of " + (toCluster ? "a bookie's" : "the") + " disk is free."
+                                : "."));
     }
 }

@@ -11,6 +11,7 @@ import io.keptlog.domain.catalog.CatalogState;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,9 +37,13 @@ interface Target extends Closeable {
     /** Its path or its metadata URI. */
     String address();
 
-    /** Does what is left after {@link #complete}. Returns null if that was not reached. */
+    /**
+     * Does what is left after {@link #complete}. Returns null if that was not reached.
+     *
+     * @param isOwn whether a plan is that of the present request
+     */
     @Nullable
-    RestoreReport finish() throws IOException;
+    RestoreReport finish(Predicate<Plan> isOwn) throws IOException;
 
     @Nullable
     Plan plan() throws IOException;
