@@ -63,7 +63,7 @@ class ClusterRestoreBenchIT {
     void measureAgainstARawClient() throws Exception {
         table.add("| batches | restore MB/s | unthrottled raw MB/s | ratio |");
         table.add("|---|---|---|---|");
-        try (var cluster = new ClusterProcesses(directory.resolve("cluster"), 2, 0)) {
+        try (var cluster = new ClusterProcesses(directory, 2, 0)) {
             zooKeeper = "127.0.0.1:" + cluster.zooKeeperPort();
             ledgers = "zk+hierarchical://" + zooKeeper + "/ledgers";
             var settings = new ClientConfiguration().setMetadataServiceUri(ledgers);
