@@ -43,6 +43,7 @@ final class ChaosCluster implements AutoCloseable {
     /** {@code host:port} for clients. */
     private final List<String> zooKeepers = new ArrayList<>();
 
+    private final List<String> settings = new ArrayList<>();
     private int bookiesMade;
 
     ChaosCluster(ChaosPlan plan, Network network) {
@@ -61,6 +62,35 @@ final class ChaosCluster implements AutoCloseable {
 
     List<Client> clients() {
         return clients;
+    }
+
+    /** For the brokers that start from now on. */
+    void addSettings(List<String> more) {
+        settings.addAll(more);
+    }
+
+    /** Kills every process, and starts a single node that takes the archive over. Returns when it serves. */
+    Client replaceByRestoredNode() throws IOException {
+        close();
+        network.add("node");
+        int port = FreePorts.next();
+        part(
+                "node",
+                320,
+                "Ready: http",
+                server(
+                        "--server.address=0.0.0.0",
+                        "--server.port=" + port,
+                        "--keptlog.data-dir=" + data("node"),
+                        "--keptlog.archive.on-empty=restore"));
+        awaitReady("node");
+        return client("http://" + network.clientHost("node") + ":" + port);
+    }
+
+    private List<String> server(String... arguments) {
+        List<String> command = program(arguments);
+        command.addAll(settings);
+        return command;
     }
 
     /** Returns when all of them serve. */
@@ -175,7 +205,7 @@ final class ChaosCluster implements AutoCloseable {
                 name,
                 320,
                 "Ready: http",
-                program(
+                server(
                         "--server.address=0.0.0.0",
                         "--server.port=" + port,
                         "--keptlog.data-dir=" + data(name),

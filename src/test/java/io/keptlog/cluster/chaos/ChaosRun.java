@@ -40,6 +40,8 @@ final class ChaosRun {
 
     private boolean run(ChaosCluster cluster) throws IOException {
         System.out.println("chaos " + plan);
+        var archive = new ChaosArchive(plan, known, file);
+        cluster.addSettings(archive.settings());
         cluster.start();
         List<Client> brokers = cluster.clients();
         createTopics(brokers.getFirst(), plan);
@@ -47,14 +49,17 @@ final class ChaosRun {
         var clients = new Clients(brokers, known, file, pauses);
         var adversary = new Adversary(cluster, known, pauses, plan.ackQuorum() - 1);
         double healed;
-        try (clients) {
+        try (clients;
+                archive) {
             clients.start(plan.seed());
+            archive.start(brokers, plan.seed());
             adversary.start(plan.seed());
             LockSupport.parkNanos(TimeUnit.SECONDS.toNanos(plan.seconds()));
             adversary.stop();
             healed = awaitWritable(brokers);
             pauses.violations().forEach(known::violation);
         }
+        archive.awaitEverything(brokers);
         long began = System.nanoTime();
         for (Client broker : brokers) {
             for (int slot = 0; slot < ChaosPlan.SLOTS; slot++) {
@@ -62,8 +67,21 @@ final class ChaosRun {
             }
         }
         System.out.println(pauses);
-        report(clients, adversary, healed, (System.nanoTime() - began) / 1e9);
+        double readSeconds = (System.nanoTime() - began) / 1e9;
+        checkRestore(cluster.replaceByRestoredNode());
+        System.out.println(archive.check());
+        report(clients, adversary, healed, readSeconds);
         return known.violations().isEmpty();
+    }
+
+    /** For the judge, the restored node is one more broker, which must have every message and the last offsets. */
+    private void checkRestore(Client node) {
+        for (int slot = 0; slot < ChaosPlan.SLOTS; slot++) {
+            int s = slot;
+            known.verify(slot, readAll(node, slot));
+            file.stored("restored", slot, () -> node.offset(ChaosPlan.topic(s), ChaosPlan.partition(s), "chaos"))
+                    .expect(200, 404);
+        }
     }
 
     static void createTopics(Client broker, ChaosPlan plan) {
