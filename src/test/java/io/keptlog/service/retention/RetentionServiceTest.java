@@ -66,7 +66,9 @@ class RetentionServiceTest {
     void retentionWaitsForTheArchiveButADeletionOnRequestDoesNot() {
         aLogOfThreeHours(Map.of("message_expiry", "1 min"));
         Archive behind = (Archive) Proxy.newProxyInstance(
-                getClass().getClassLoader(), new Class<?>[] {Archive.class}, (archive, deletableEnd, arguments) -> 3L);
+                getClass().getClassLoader(),
+                new Class<?>[] {Archive.class},
+                (archive, method, arguments) -> method.getName().equals("exists") ? true : 3L);
         var retention = new RetentionService(
                 server.catalogStore,
                 server.openLogs,
