@@ -115,6 +115,7 @@ class MoveIT {
             assertThat(script.get().exitCode()).as(script.get().output()).isZero();
             System.out.println(script.get().output());
             PastedCommands.requireShown(PAGE, script.get().output());
+            assertThat(Files.readString(directory.resolve("follow.out"))).doesNotContain("OpenTelemetry");
         }
     }
 

@@ -14,6 +14,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
+import java.util.logging.Level;
 import org.apache.bookkeeper.client.BookKeeper;
 import org.apache.bookkeeper.mledger.AsyncCallbacks.CloseCallback;
 import org.apache.bookkeeper.mledger.AsyncCallbacks.DeleteLedgerCallback;
@@ -45,6 +46,10 @@ import org.slf4j.LoggerFactory;
  */
 final class ManagedLedgers {
     private static final Logger LOG = LoggerFactory.getLogger(ManagedLedgers.class);
+    /** It warns of how the library uses OpenTelemetry, which is turned off here. A logger that nothing refers to would lose its level. */
+    private static final java.util.logging.Logger TELEMETRY_USAGE =
+            java.util.logging.Logger.getLogger("io.opentelemetry.usage");
+
     private static final String TRIM_CURSOR = "keptlog-trim";
     /** A limit that is never reached. */
     static final int UNLIMITED = Integer.MAX_VALUE;
@@ -52,6 +57,7 @@ final class ManagedLedgers {
     private final ManagedLedgerFactoryImpl factory;
 
     ManagedLedgers(MetadataStoreExtended metadata, BookKeeper bookKeeper) throws Exception {
+        TELEMETRY_USAGE.setLevel(Level.SEVERE);
         var config = new ManagedLedgerFactoryConfig();
         // The library caches for active cursors only, and the logs have none. LedgerReader keeps the recent frames.
         config.setMaxCacheSize(0);
