@@ -15,6 +15,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.LongSupplier;
 
 /** Reads frames from the owners of their partitions, so that partitions which cannot be read take little time from the others. For one thread. */
 final class ClusterFrames {
@@ -28,35 +29,43 @@ final class ClusterFrames {
 
     private final ArchivedCluster cluster;
     private final Map<PartitionRef, Failure> failures = new HashMap<>();
+    private final LongSupplier nanoClock;
     private long failedNanos;
 
-    private record Failure(long incarnation, long offset, Deadline retry, String what) {}
+    /** A round tries each partition that has failed once more. It takes several moments if many hang. */
+    private long round;
 
-    ClusterFrames(ArchivedCluster cluster) {
+    private boolean roundGoesOn;
+
+    private record Failure(long incarnation, long offset, long retryNanos, long round, String what) {}
+
+    ClusterFrames(ArchivedCluster cluster, LongSupplier nanoClock) {
         this.cluster = cluster;
+        this.nanoClock = nanoClock;
     }
 
     void beginMoment(Set<PartitionRef> partitions) {
         failedNanos = 0;
+        round += roundGoesOn ? 0 : 1;
+        roundGoesOn = false;
         failures.keySet().retainAll(partitions);
     }
 
     /** At least one frame; see {@link ArchivedCluster#frames}. */
     List<Frame> read(PartitionSpec spec, long fromOffset, long endOffset) throws IOException {
         Failure last = failures.get(spec.ref());
-        if (last != null
-                && last.incarnation == spec.incarnation()
-                && last.offset == fromOffset
-                && !last.retry.passed()) {
-            throw new Source.UnreadableException(fromOffset, last.what, null);
+        long start = nanoClock.getAsLong();
+        boolean patient = failedNanos < READ_WAIT.toNanos();
+        if (last != null && last.incarnation == spec.incarnation() && last.offset == fromOffset) {
+            boolean due = last.round < round && start - last.retryNanos >= 0;
+            roundGoesOn |= due && !patient;
+            if (!due || !patient) {
+                throw new Source.UnreadableException(fromOffset, last.what, null);
+            }
         }
-        long start = System.nanoTime();
         try {
-            List<Frame> frames = cluster.frames(
-                    spec,
-                    fromOffset,
-                    endOffset,
-                    Deadline.in(failedNanos < READ_WAIT.toNanos() ? READ_WAIT : SHORT_WAIT));
+            List<Frame> frames =
+                    cluster.frames(spec, fromOffset, endOffset, Deadline.in(patient ? READ_WAIT : SHORT_WAIT));
             if (frames.isEmpty()) {
                 throw new Source.MomentPassedException(
                         "Messages of partition " + spec.ref() + " were deleted during the upload.");
@@ -66,13 +75,13 @@ final class ClusterFrames {
             if (e.code() == ErrorCode.PARTITION_NOT_FOUND) {
                 throw new Source.MomentPassedException("Partition " + spec.ref() + " was deleted.");
             }
-            long nanos = System.nanoTime() - start;
+            long end = nanoClock.getAsLong();
+            long nanos = end - start;
             failedNanos += nanos;
             String what =
                     "offset " + fromOffset + " cannot be read (" + e.reason().replaceFirst("\\.$", "") + ")";
             failures.put(
-                    spec.ref(),
-                    new Failure(spec.incarnation(), fromOffset, Deadline.inNanos(PAUSE_FACTOR * nanos), what));
+                    spec.ref(), new Failure(spec.incarnation(), fromOffset, end + PAUSE_FACTOR * nanos, round, what));
             throw new Source.UnreadableException(fromOffset, what, e);
         }
     }

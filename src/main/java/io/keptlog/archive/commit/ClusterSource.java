@@ -61,7 +61,7 @@ public final class ClusterSource implements Source {
         this.cluster = cluster;
         this.turn = turn;
         this.clock = clock;
-        this.frames = new ClusterFrames(cluster);
+        this.frames = new ClusterFrames(cluster, System::nanoTime);
         this.replay = new SegmentReplay(frames);
     }
 
