@@ -23,6 +23,9 @@ import org.jspecify.annotations.Nullable;
 
 /** The time in which one broker archives for its cluster: its {@link Archiver}, and its answers to all brokers, itself included. Thread-safe. */
 final class ArchiveTurn {
+    /** Every broker asks twice a second. */
+    private static final Duration UNASKED_MAX = Duration.ofSeconds(30);
+
     private final String id;
     private final ArchiveSettings settings;
     private final ArchivedCluster cluster;
@@ -31,6 +34,7 @@ final class ArchiveTurn {
     private final InstantSource clock;
     private volatile boolean anotherReachesStore;
     private volatile Instant lastWell;
+    private volatile Deadline unasked = Deadline.in(UNASKED_MAX);
 
     // Guarded by this.
     private final Map<PartitionRef, Changed> ends = new HashMap<>();
@@ -74,10 +78,21 @@ final class ArchiveTurn {
         return reaches;
     }
 
+    /** Whether other brokers serve, but none reaches this one: a closed port or a wrong clock then keeps it from their partitions too. */
+    boolean isCutOff() {
+        if (!cluster.othersServe()) {
+            unasked = Deadline.in(UNASKED_MAX);
+        }
+        return unasked.passed();
+    }
+
     synchronized News answer(Poll poll) {
         backlog.add(poll.broker(), poll.share());
-        if (poll.reachesStore() && !poll.broker().equals(cluster.broker())) {
-            anotherReachesStore = true;
+        if (!poll.broker().equals(cluster.broker())) {
+            unasked = Deadline.in(UNASKED_MAX);
+            if (poll.reachesStore()) {
+                anotherReachesStore = true;
+            }
         }
         ArchiveStatus status = archiver.status();
         list(archiver.confirmed());

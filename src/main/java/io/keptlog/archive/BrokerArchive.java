@@ -133,9 +133,10 @@ public final class BrokerArchive implements RunningArchive {
         if (current != null && !current.id().equals(election.turn())) {
             abandon(current, "its session with the metadata store has ended");
         } else if (current != null && own != null && shouldGiveWay(current, own)) {
-            abandon(current, "its commits fail, and another broker can reach the archive");
-            standBack = Deadline.in(STAND_BACK);
-            cluster.endTurn();
+            giveWay(current, "its commits fail, and another broker can reach the archive");
+            return;
+        } else if (current != null && current.isCutOff()) {
+            giveWay(current, "no other broker reaches it; check its clock and its peer port");
             return;
         }
         if (turn == null && election.turn() != null) {
@@ -144,6 +145,12 @@ public final class BrokerArchive implements RunningArchive {
             turn = begun;
             begun.archiver().start();
         }
+    }
+
+    private void giveWay(ArchiveTurn ended, String why) {
+        abandon(ended, why);
+        standBack = Deadline.in(STAND_BACK);
+        cluster.endTurn();
     }
 
     private static boolean shouldGiveWay(ArchiveTurn current, ArchiveProbe.Result own) {

@@ -13,6 +13,8 @@ import io.keptlog.cluster.LocalCluster;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.domain.ArchiveStatus.State;
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.storage.ArchivedCluster;
@@ -67,6 +69,9 @@ class ArchiveElectionTest {
         return Reflection.newProxy(type, (proxy, method, arguments) -> {
             try {
                 Object answer = answers.get(method.getName());
+                if (answer instanceof KeptlogException refusal) {
+                    throw refusal;
+                }
                 answer = answer != null ? answer : method.invoke(real, arguments);
                 return answer instanceof Catalog catalog ? altered(Catalog.class, catalog) : answer;
             } catch (InvocationTargetException e) {
@@ -180,5 +185,27 @@ class ArchiveElectionTest {
         skippedSeconds.set(61);
         Await.until("another broker archives", PATIENCE, () -> !archivingBroker(cluster)
                 .equals(before));
+    }
+
+    @Tag("release")
+    @Test
+    void aBrokerThatNoOtherReachesGivesUpItsTurn() throws Exception {
+        LocalCluster cluster = running(new LocalCluster(directory, 2));
+        BookKeeperStore first = running(cluster.openBroker("first"));
+        BookKeeperStore second = running(cluster.openBroker("second"));
+        LocalCluster.awaitEachOther(first, second);
+        PartitionLog log = LocalCluster.log(first, LocalCluster.createTopic(first, 2, Map.of()), 1);
+        Path archive = archive("archive");
+        assertThat(sendArchived(running(start(first, archive, 7)), log, PATIENCE))
+                .isTrue();
+        BrokerArchive two = running(start(second, archive, 7));
+        String before = archivingBroker(cluster);
+
+        answers.put("askArchiver", KeptlogException.retryable(ErrorCode.NOT_PRIMARY, "The clocks differ.", 1));
+        Await.until("another broker archives", PATIENCE, () -> !archivingBroker(cluster)
+                .equals(before));
+
+        answers.clear();
+        assertThat(sendArchived(two, log, PATIENCE)).isTrue();
     }
 }
