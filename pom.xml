@@ -255,6 +255,10 @@
           <artifactId>netty-tcnative-boringssl-static</artifactId>
         </exclusion>
         <exclusion>
+          <groupId>io.netty</groupId>
+          <artifactId>netty-resolver-dns-native-macos</artifactId>
+        </exclusion>
+        <exclusion>
           <groupId>org.bouncycastle</groupId>
           <artifactId>bc-fips</artifactId>
         </exclusion>
@@ -429,6 +433,10 @@
       <version>${pulsar.version}</version>
       <scope>test</scope>
       <exclusions>
+        <exclusion>
+          <groupId>io.netty</groupId>
+          <artifactId>netty-resolver-dns-native-macos</artifactId>
+        </exclusion>
         <!-- Their ranges of versions make Maven ask every repository that any POM names. -->
         <exclusion>
           <groupId>org.apache.pulsar</groupId>
