@@ -24,7 +24,7 @@ LOADS = run.HERE.parent / "src/test/java/io/keptlog/bench/kafka"
 BUFFERS = ["send.buffer.bytes=-1", "receive.buffer.bytes=-1"]
 BATCHES = [*BUFFERS, "batch.size=524288", "linger.ms=5"]
 AT_ONCE = [*BUFFERS, "linger.ms=0"]
-# The title of each row, and the settings with which Kafka was fastest in it. --kafka-setting tries others.
+# The title of each row, and Kafka's settings for it. --kafka-setting tries others.
 ROWS = {
     "read": ("a reader, 256 B", [*BUFFERS, "max.poll.records=10000"]),
     "work": ("16 workers with the default settings", []),
