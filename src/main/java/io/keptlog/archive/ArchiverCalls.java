@@ -9,7 +9,7 @@ import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** What the brokers of a cluster ask the one that archives, and its answers. They travel as JSON. */
+/** Requests to the archiving broker, and its answers. They travel as JSON. */
 final class ArchiverCalls {
     private ArchiverCalls() {}
 

@@ -108,7 +108,7 @@ final class Window {
     }
 
     /**
-     * What one claim asks for.
+     * The request of one claim.
      *
      * @param prefetches whether its worker needs only one job now. Then it gets as few keys as possible, because no other worker can have those
      */

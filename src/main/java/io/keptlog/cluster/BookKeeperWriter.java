@@ -149,7 +149,7 @@ public final class BookKeeperWriter implements ClusterWriter {
         }
     }
 
-    /** What a restore writes would destroy a cluster that is in use. */
+    /** A restore's writes would destroy a cluster that is in use. */
     private void requireReserved() {
         requireLock();
         if (!state.isReserved()) {

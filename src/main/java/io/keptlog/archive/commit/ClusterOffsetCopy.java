@@ -25,7 +25,7 @@ import java.util.stream.Collectors;
 final class ClusterOffsetCopy {
     private static final int SMALL_BYTES = 64 << 10;
 
-    /** What a block takes in memory and in a commit, besides its bytes. */
+    /** The overhead of a block, in memory and in a commit. */
     private static final int BLOCK_BYTES = 64;
 
     private final Map<PartitionRef, Known> partitions = new HashMap<>();

@@ -16,7 +16,7 @@ import java.lang.foreign.MemorySegment;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** What is being archived: a data directory or a cluster. For one thread. */
+/** The data directory or cluster that is being archived. For one thread. */
 public interface Source {
     /** Takes the right to continue this archive, which no other writer has until it is closed. */
     Right openLineage(ArchiveMarker archive) throws IOException;

@@ -74,7 +74,7 @@ final class LogCopy implements AutoCloseable {
     private enum State {
         /** The cluster has nothing of the partition. */
         ABSENT,
-        /** What the cluster has must be deleted. */
+        /** The cluster's copy must be deleted. */
         OUTDATED,
         /** It was empty when this round began. */
         NEW,

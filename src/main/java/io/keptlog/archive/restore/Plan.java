@@ -3,7 +3,7 @@ package io.keptlog.archive.restore;
 
 import java.util.List;
 
-/** What an unfinished restore is about. It is stored as JSON. */
+/** Describes an unfinished restore. It is stored as JSON. */
 record Plan(
         String archive, String choice, long commit, String hash, boolean safeFence, Jump jump, List<String> missing) {
     private static final String STANDBY = "follow";

@@ -15,7 +15,7 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a restore or a standby fills, locked: a data directory or a cluster. No server uses it before {@link #complete}. After a crash at any point, it has
+ * The locked data directory or cluster that a restore or a standby fills. No server uses it before {@link #complete}. After a crash at any point, it has
  * the plan and what was fetched. For one thread.
  */
 interface Target extends Closeable {

@@ -19,7 +19,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * What has changed in an {@link OffsetLedger} since the archive last asked. It has one reader, which proves with a mark that it got the last answer, and
+ * The changes to an {@link OffsetLedger} since the archive last asked. It has one reader, which proves with a mark that it got the last answer, and
  * gets everything again otherwise. Guarded by the ledger's lock.
  */
 final class OffsetFeed {

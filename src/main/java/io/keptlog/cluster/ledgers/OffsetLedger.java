@@ -328,7 +328,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     }
 
     /**
-     * What has changed since the mark, confirmed or not: the results of a job were confirmed before its acknowledgement was sent.
+     * The changes since the mark, confirmed or not: the results of a job were confirmed before its acknowledgement was sent.
      *
      * @param room see {@link OffsetFeed#take}
      * @return null while the offsets have to be opened again, or wait for a new ledger

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** What this broker tells the archive about the partitions that it owns. Thread-safe. */
+/** Answers the archive's requests about the partitions that this broker owns. Thread-safe. */
 final class OwnedForArchive implements ArchiveCalls.Answers {
     private static final Logger LOG = LoggerFactory.getLogger(OwnedForArchive.class);
 
