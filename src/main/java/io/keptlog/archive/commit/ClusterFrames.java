@@ -15,7 +15,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /** Reads frames from the owners of their partitions, so that partitions which cannot be read take little time from the others. For one thread. */
 final class ClusterFrames {
@@ -37,6 +42,12 @@ final class ClusterFrames {
 
     private boolean roundGoesOn;
 
+    private @Nullable Ahead ahead;
+
+    private record Range(PartitionSpec spec, long fromOffset, long endOffset) {}
+
+    private record Ahead(Range range, Future<List<Frame>> frames) {}
+
     private record Failure(long incarnation, long offset, long retryNanos, long round, String what) {}
 
     ClusterFrames(ArchivedCluster cluster, LongSupplier nanoClock) {
@@ -45,10 +56,35 @@ final class ClusterFrames {
     }
 
     void beginMoment(Set<PartitionRef> partitions) {
+        ahead = null;
         failedNanos = 0;
         round += roundGoesOn ? 0 : 1;
         roundGoesOn = false;
         failures.keySet().retainAll(partitions);
+    }
+
+    /** Begins the next {@link #read} on another thread, so that the owner works while the caller compresses and uploads. */
+    void readAhead(PartitionSpec spec, long fromOffset, long endOffset) {
+        var reading = new FutureTask<>(() -> cluster.frames(spec, fromOffset, endOffset, Deadline.in(READ_WAIT)));
+        Thread.ofVirtual().name("archive-read").start(reading);
+        ahead = new Ahead(new Range(spec, fromOffset, endOffset), reading);
+    }
+
+    private List<Frame> fetch(Range range, Deadline deadline) {
+        Ahead begun = ahead;
+        ahead = null;
+        if (begun == null || !begun.range.equals(range)) {
+            return cluster.frames(range.spec, range.fromOffset, range.endOffset, deadline);
+        }
+        try {
+            return deadline.get(begun.frames);
+        } catch (TimeoutException e) {
+            throw KeptlogException.causedBy(e, ErrorCode.PARTITION_READ_TIMEOUT, "Its owner did not answer in time.");
+        } catch (ExecutionException e) {
+            throw e.getCause() instanceof KeptlogException refusal
+                    ? refusal
+                    : new IllegalStateException("frames for the archive cannot be read", e);
+        }
     }
 
     /** At least one frame; see {@link ArchivedCluster#frames}. */
@@ -65,7 +101,7 @@ final class ClusterFrames {
         }
         try {
             List<Frame> frames =
-                    cluster.frames(spec, fromOffset, endOffset, Deadline.in(patient ? READ_WAIT : SHORT_WAIT));
+                    fetch(new Range(spec, fromOffset, endOffset), Deadline.in(patient ? READ_WAIT : SHORT_WAIT));
             if (frames.isEmpty()) {
                 throw new Source.MomentPassedException(
                         "Messages of partition " + spec.ref() + " were deleted during the upload.");

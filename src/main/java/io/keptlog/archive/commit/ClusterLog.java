@@ -174,6 +174,10 @@ final class ClusterLog implements SourceLog {
         }
         if (waiting.isEmpty()) {
             waiting = frames.read(spec, from, endOffset());
+            long next = waiting.getLast().header().endOffset();
+            if (next < endOffset()) {
+                frames.readAhead(spec, next, endOffset());
+            }
         }
         Frame first = waiting.getFirst();
         ArchivedLog.Segment last =

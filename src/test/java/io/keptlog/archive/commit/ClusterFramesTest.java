@@ -2,6 +2,7 @@
 package io.keptlog.archive.commit;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.reflect.Reflection;
 import io.keptlog.domain.Deadline;
@@ -52,6 +53,18 @@ class ClusterFramesTest {
             }
         }
         return unreadable;
+    }
+
+    @Test
+    void aReadAheadAnswersOnlyItsOwnReadAndFailsLikeAnyOther() throws IOException {
+        hanging.remove(all.get(1));
+        frames.readAhead(all.get(0), 0, 1);
+        assertThat(frames.read(all.get(1), 0, 1)).hasSize(1);
+
+        frames.readAhead(all.get(0), 0, 1);
+        assertThatThrownBy(() -> frames.read(all.get(0), 0, 1))
+                .isInstanceOf(Source.UnreadableException.class)
+                .hasMessageContaining("The bookies do not answer");
     }
 
     @Test
