@@ -223,6 +223,34 @@ class ClusterArchiveTest {
     }
 
     @Test
+    void partitionsThatHaveNotChangedAddNothingToTheCallsBetweenBrokers() throws IOException {
+        long few = peerBytesOfACommit(1);
+        PartitionRef idle = LocalCluster.createTopic(first, 40, Map.of());
+        try {
+            for (int partition = 0; partition < 40; partition++) {
+                LocalCluster.log(second, idle, partition).append(TestBatches.batch(1, 10), soon());
+            }
+            assertThat(peerBytesOfACommit(2)).isBetween(1L, few + 500);
+        } finally {
+            first.catalog().change(state -> new CatalogChange.StreamDeleted(idle.streamId()));
+        }
+        assertRestored();
+    }
+
+    private long peerBytesOfACommit(long offset) throws IOException {
+        commitAll();
+        commitAll();
+        for (int partition = 0; partition < 2; partition++) {
+            log(partition).append(TestBatches.batch(1, 10), soon());
+            storeOffset(partition, READER, offset);
+        }
+        try (var traffic = new PeerTraffic()) {
+            commit();
+            return traffic.bytes();
+        }
+    }
+
+    @Test
     void whatIsWrittenAndAcknowledgedWhileAMomentIsTakenNeverLeavesAnOffsetAheadOfItsMessages() throws IOException {
         UnaryOperator<Object> work = answer -> {
             append(0, 1);

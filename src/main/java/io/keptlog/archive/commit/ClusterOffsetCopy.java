@@ -41,7 +41,7 @@ final class ClusterOffsetCopy {
     /** Call first for each moment. Forgets all other partitions. */
     void begin(List<PartitionSpec> specs) {
         if (stateBytes >= 0 && bytes - stateBytes > Math.max(SMALL_BYTES, stateBytes)) {
-            partitions.clear();
+            partitions.values().removeIf(Known::hasRecords);
             copy = JournalCopy.EMPTY;
             bytes = 0;
             stateBytes = -1;

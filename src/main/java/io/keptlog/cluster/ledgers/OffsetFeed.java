@@ -57,6 +57,11 @@ final class OffsetFeed {
         }
     }
 
+    /** The mark for which {@link #take} has nothing; 0 if there is none. */
+    long currentMark() {
+        return changed.isEmpty() ? mark : 0;
+    }
+
     /** @param room the bytes that the answer has left; is lowered. The last change may exceed it */
     OffsetChanges take(PartitionRef ref, long known, AtomicLong room) {
         boolean fromStart = mark == 0 || known != mark;

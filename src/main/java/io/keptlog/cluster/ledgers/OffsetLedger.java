@@ -345,6 +345,18 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
         }
     }
 
+    /** The mark since which nothing has changed; 0 if there is none, or if it would take a wait to tell. */
+    public long currentMark() {
+        if (!lock.tryLock()) {
+            return 0;
+        }
+        try {
+            return broken ? 0 : feed.currentMark();
+        } finally {
+            lock.unlock();
+        }
+    }
+
     public ClaimLog claims(int groupId) {
         return new LedgerClaimLog(this, new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, groupId));
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ownership;
 
+import com.google.common.collect.Maps;
 import io.keptlog.cluster.metadata.ArchiveLineage;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.cluster.ownership.Brokers.Broker;
@@ -17,12 +18,14 @@ import io.keptlog.storage.ArchivedCluster.OffsetsKnown;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.RecoveryReports;
 import io.keptlog.storage.Replication;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeoutException;
@@ -33,7 +36,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The partitions of all brokers, for the archive. A moment costs a few requests to each broker, however many partitions there are. Thread-safe. */
+/** The partitions of all brokers, for the archive. A moment costs a few requests to each broker, which name only the partitions that have changed. Thread-safe. */
 public final class ClusterForArchive implements ArchivedCluster {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterForArchive.class);
 
@@ -48,6 +51,9 @@ public final class ClusterForArchive implements ArchivedCluster {
     private final Executor executor;
     private final OwnedForArchive here;
     private final ArchiveElection election;
+
+    /** The live brokers, each with the lists that it has sent. */
+    private final Map<Broker, ArchiveCalls.Answers> known = new ConcurrentHashMap<>();
 
     public ClusterForArchive(
             ClusterMetadata metadata,
@@ -117,11 +123,19 @@ public final class ClusterForArchive implements ArchivedCluster {
         return broker.equals(brokers.self()) ? here : ArchiveCalls.at(peers, broker.peerAddress());
     }
 
+    private List<ArchiveCalls.Answers> live() {
+        var live = brokers.live();
+        known.keySet().retainAll(live);
+        return live.stream()
+                .map(broker -> known.computeIfAbsent(broker, this::at))
+                .toList();
+    }
+
     /** One answer for each partition, although two brokers can answer for one that is moving. */
     private <T> List<T> askAll(
             Function<ArchiveCalls.Answers, List<T>> ask, Function<T, PartitionRef> about, Deadline deadline) {
-        List<CompletableFuture<List<T>>> asked = brokers.live().stream()
-                .map(broker -> CompletableFuture.supplyAsync(() -> ask.apply(at(broker)), executor))
+        List<CompletableFuture<List<T>>> asked = live().stream()
+                .map(broker -> CompletableFuture.supplyAsync(() -> ask.apply(broker), executor))
                 .toList();
         Map<PartitionRef, T> answers = new HashMap<>();
         for (CompletableFuture<List<T>> one : asked) {
@@ -156,8 +170,27 @@ public final class ClusterForArchive implements ArchivedCluster {
 
     @Override
     public List<OffsetChanges> offsets(Collection<OffsetsKnown> partitions, Deadline deadline) {
-        List<OffsetsKnown> all = List.copyOf(partitions);
-        return askAll(broker -> broker.offsets(all, deadline), OffsetChanges::ref, deadline);
+        Map<PartitionRef, OffsetsKnown> wanted = Maps.uniqueIndex(partitions, OffsetsKnown::ref);
+        return askAll(broker -> offsetsAt(broker, wanted, deadline), OffsetChanges::ref, deadline);
+    }
+
+    /** Asks a broker only about those of its own partitions whose offsets have changed. */
+    private static List<OffsetChanges> offsetsAt(
+            ArchiveCalls.Answers broker, Map<PartitionRef, OffsetsKnown> wanted, Deadline deadline) {
+        List<OffsetChanges> answers = new ArrayList<>();
+        List<OffsetsKnown> changed = new ArrayList<>();
+        for (OffsetsKnown current : broker.marks(deadline)) {
+            OffsetsKnown copied = wanted.get(current.ref());
+            if (current.mark() != 0 && current.equals(copied)) {
+                answers.add(new OffsetChanges(current.ref(), current.mark(), false, true, List.of()));
+            } else if (copied != null && copied.incarnation() == current.incarnation()) {
+                changed.add(copied);
+            }
+        }
+        if (!changed.isEmpty()) {
+            answers.addAll(broker.offsets(changed, deadline));
+        }
+        return answers;
     }
 
     @Override

@@ -74,6 +74,17 @@ final class OwnedForArchive implements ArchiveCalls.Answers {
     }
 
     @Override
+    public List<OffsetsKnown> marks(Deadline deadline) {
+        List<OffsetsKnown> marks = new ArrayList<>();
+        for (OwnedPartition owned : ownership.open()) {
+            OffsetLedger ledger = owned.offsetsIfOpen();
+            marks.add(new OffsetsKnown(
+                    owned.spec().ref(), owned.spec().incarnation(), ledger == null ? 0 : ledger.currentMark()));
+        }
+        return ownership.current(marks);
+    }
+
+    @Override
     public List<OffsetChanges> offsets(List<OffsetsKnown> partitions, Deadline deadline) {
         var room = new AtomicLong(ANSWER_BYTES);
         var locks = Deadline.inMillis(LOCKS_MILLIS);

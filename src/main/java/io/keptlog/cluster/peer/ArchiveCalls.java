@@ -28,11 +28,13 @@ import tools.jackson.databind.json.JsonMapper;
 
 /**
  * The requests between brokers that a cluster's archive needs: the gRPC service {@code Archive}. Requests and replies are a {@code BytesValue} with the JSON
- * of the Java types. Frames travel as they are stored, each behind one byte that is 1 if it begins a ledger.
+ * of the Java types. Frames travel as they are stored, each behind one byte that is 1 if it begins a ledger. Tails and marks travel as the changes of a
+ * {@link Listing}.
  */
 public final class ArchiveCalls {
     private static final String SERVICE = "Archive";
     private static final MethodDescriptor<BytesValue, BytesValue> TAILS = method("Tails");
+    private static final MethodDescriptor<BytesValue, BytesValue> MARKS = method("Marks");
     private static final MethodDescriptor<BytesValue, BytesValue> OFFSETS = method("Offsets");
     private static final MethodDescriptor<BytesValue, BytesValue> FRAMES = method("Frames");
     private static final MethodDescriptor<BytesValue, BytesValue> ARCHIVER = method("Archiver");
@@ -43,6 +45,9 @@ public final class ArchiveCalls {
     /** One broker. It answers only for the partitions that it owns; see {@link io.keptlog.storage.ArchivedCluster}. */
     public interface Answers {
         List<Tail> tails(Deadline deadline);
+
+        /** For each partition, the mark of a caller that has all changes of its offsets; 0 if every caller has to ask for them. */
+        List<OffsetsKnown> marks(Deadline deadline);
 
         List<OffsetChanges> offsets(List<OffsetsKnown> partitions, Deadline deadline);
 
@@ -63,8 +68,17 @@ public final class ArchiveCalls {
     }
 
     public static ServerServiceDefinition service(Answers here) {
+        var tails = new Listing<Tail>();
+        var marks = new Listing<OffsetsKnown>();
         return ServerServiceDefinition.builder(SERVICE)
-                .addMethod(TAILS, handler((request, deadline) -> json(here.tails(deadline))))
+                .addMethod(
+                        TAILS,
+                        handler((request, deadline) ->
+                                json(tails.changesSince(version(request), here.tails(deadline)))))
+                .addMethod(
+                        MARKS,
+                        handler((request, deadline) ->
+                                json(marks.changesSince(version(request), here.marks(deadline)))))
                 .addMethod(
                         OFFSETS,
                         handler((request, deadline) ->
@@ -88,9 +102,12 @@ public final class ArchiveCalls {
                 refusal -> refusal));
     }
 
-    /** The broker at this address. */
+    /** The broker at this address. Keep the result, because it remembers the lists that the broker has sent. */
     public static Answers at(PeerClient peers, String address) {
         return new Answers() {
+            private final Listing<Tail> tails = new Listing<>();
+            private final Listing<OffsetsKnown> marks = new Listing<>();
+
             private ByteString ask(
                     MethodDescriptor<BytesValue, BytesValue> method, ByteString request, Deadline deadline) {
                 return peers.ask(address, method, BytesValue.of(request), deadline)
@@ -99,7 +116,14 @@ public final class ArchiveCalls {
 
             @Override
             public List<Tail> tails(Deadline deadline) {
-                return read(ask(TAILS, ByteString.EMPTY, deadline), new TypeReference<>() {});
+                return tails.fetch(version ->
+                        read(ask(TAILS, json(version), deadline), new TypeReference<Listing.Changes<Tail>>() {}));
+            }
+
+            @Override
+            public List<OffsetsKnown> marks(Deadline deadline) {
+                return marks.fetch(version -> read(
+                        ask(MARKS, json(version), deadline), new TypeReference<Listing.Changes<OffsetsKnown>>() {}));
             }
 
             @Override
@@ -118,6 +142,10 @@ public final class ArchiveCalls {
                         .toByteArray();
             }
         };
+    }
+
+    private static long version(ByteString request) {
+        return JSON.readValue(request.newInput(), Long.class);
     }
 
     private static ByteString json(Object value) {
