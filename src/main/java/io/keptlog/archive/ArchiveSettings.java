@@ -11,6 +11,7 @@ import java.time.Duration;
  * @param uploadBytesPerSecond 0 for no limit
  * @param verifyBytesPerSecond 0 turns the background verification off
  * @param singleWriter whether a store without conditional writes is accepted
+ * @param writeTimeout how long an {@code archived} write waits
  */
 public record ArchiveSettings(
         ArchiveUrl url,
@@ -19,7 +20,8 @@ public record ArchiveSettings(
         long uploadBytesPerSecond,
         long verifyBytesPerSecond,
         Duration verifyEvery,
-        boolean singleWriter) {
+        boolean singleWriter,
+        Duration writeTimeout) {
     private static final int OBJECT_MIN_BYTES = 256 << 10;
     private static final int SECONDS_PER_OBJECT = 2;
 

@@ -88,6 +88,7 @@ final class ArchiveTurn {
 
     synchronized News answer(Poll poll) {
         backlog.add(poll.broker(), poll.share());
+        archiver.crowded(poll.crowdedRound());
         if (!poll.broker().equals(cluster.broker())) {
             unasked = Deadline.in(UNASKED_MAX);
             if (poll.reachesStore()) {
@@ -101,7 +102,16 @@ final class ArchiveTurn {
                 .filter(one -> all || one.version > poll.version())
                 .map(Changed::end)
                 .toList();
-        return new News(cluster.broker(), id, version, status, settings.keep(), all, news);
+        CommitBudget.Grant grant = archiver.grant();
+        return new News(
+                cluster.broker(),
+                id,
+                version,
+                status,
+                settings.keep(),
+                all,
+                news,
+                grant == null ? null : grant.dividedBy(backlog.brokers()));
     }
 
     @SuppressWarnings("ReferenceEquality") // only spares the comparison of all partitions

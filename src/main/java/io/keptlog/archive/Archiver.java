@@ -2,6 +2,7 @@
 package io.keptlog.archive;
 
 import com.google.common.base.Suppliers;
+import io.keptlog.archive.CommitBudget.Grant;
 import io.keptlog.archive.Stopping.Stage;
 import io.keptlog.archive.commit.Committer;
 import io.keptlog.archive.commit.FileSource;
@@ -40,7 +41,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Archives a running server, on a thread of its own: decides when to commit, wakes the writers that wait for it, and says how far behind the archive
- * is. Neither the start nor a write waits for the store, unless the write asks to.
+ * is. Neither the start nor a write waits for the store, unless the write asks to or exceeds the {@link CommitBudget}.
  */
 public final class Archiver implements RunningArchive {
     private static final Logger LOG = LoggerFactory.getLogger(Archiver.class);
@@ -72,6 +73,14 @@ public final class Archiver implements RunningArchive {
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
     private final AtomicInteger waiters = new AtomicInteger();
+
+    private final CommitBudget budget;
+
+    /** Only a single node writes through these; each broker has its own. */
+    private final TopicShares shares = new TopicShares(this::grant);
+
+    /** The last round of the budget that a broker has found crowded. */
+    private volatile long crowdedRound;
 
     private volatile @Nullable Place place;
     private volatile Outcome outcome = new Outcome(State.STARTING, null);
@@ -106,6 +115,7 @@ public final class Archiver implements RunningArchive {
         this.source = source;
         this.clock = clock;
         this.backlog = backlog;
+        this.budget = new CommitBudget(settings.writeTimeout(), settings.uploadBytesPerSecond(), clock);
         this.totals = Suppliers.memoizeWithExpiration(
                 () -> new Totals(backlog.ofAll(confirmed()), backlog.holes(confirmed())), COUNT_EVERY);
     }
@@ -119,6 +129,8 @@ public final class Archiver implements RunningArchive {
         for (boolean last = false; !last && !is(State.REFUSED) && !stopping.reached(Stage.CLOSED); ) {
             last = stopping.reached(Stage.LAST_COMMIT);
             BooleanSupplier due = nextCommit();
+            budget.nextRound();
+            shares.wake();
             attempt(() -> round(due));
             Place open = place;
             if (open != null) {
@@ -143,7 +155,37 @@ public final class Archiver implements RunningArchive {
         return () -> stopping.reached(Stage.LAST_COMMIT)
                 || regular.passed()
                 || (waiters.get() > 0 && forWaiters.passed())
+                || isCurrent(shares.crowdedRound())
+                || isCurrent(crowdedRound)
                 || (!is(State.FAILING) && Math.abs(backlog.appendedBytes() - bytes) >= COMMIT_BYTES);
+    }
+
+    private boolean isCurrent(long round) {
+        Grant grant = grant();
+        return grant != null && grant.round() == round;
+    }
+
+    /** See {@link TopicShares#crowdedRound}. */
+    void crowded(long round) {
+        if (isCurrent(round)) {
+            crowdedRound = round;
+        }
+    }
+
+    /** Null while writes are not limited. That includes a store that fails or hangs, because slower writers would then help nobody. */
+    @Nullable
+    Grant grant() {
+        Grant grant = budget.grant();
+        if (grant == null || stopping.reached(Stage.WAITS_ENDED)) {
+            return null;
+        }
+        Instant since = busySince;
+        return since != null && since.plus(settings.writeTimeout()).isBefore(clock.instant()) ? null : grant;
+    }
+
+    @Override
+    public @Nullable Admission admit(PartitionRef ref, long bytes, Deadline deadline) {
+        return shares.admit(ref, bytes, deadline);
     }
 
     private interface Step {
@@ -169,6 +211,7 @@ public final class Archiver implements RunningArchive {
     }
 
     private void failed(String reason, @Nullable Throwable unexpected) {
+        budget.suspend();
         outcome = is(State.REFUSED) ? outcome : new Outcome(State.FAILING, reason);
         if (quietUntil.passed() && !stopping.reached(Stage.CLOSED)) {
             quietUntil = Deadline.in(WARN_EVERY);
@@ -187,6 +230,7 @@ public final class Archiver implements RunningArchive {
                     "The archive is up to date: commit={}",
                     Objects.requireNonNull(open.confirmed()).number());
             outcome = new Outcome(State.RUNNING, null);
+            budget.resume();
         }
         while (more && !commitDue.getAsBoolean()) {
             more = open.repack();
@@ -208,10 +252,19 @@ public final class Archiver implements RunningArchive {
 
     private Throttle uploadThrottle() {
         var pace = stopping.pace(settings.uploadBytesPerSecond(), Stage.CLOSED);
-        return bytes -> {
-            busySince = null;
-            pace.before(bytes);
-            busySince = clock.instant();
+        return new Throttle() {
+            @Override
+            public void before(long bytes) throws IOException {
+                busySince = null;
+                pace.before(bytes);
+                busySince = clock.instant();
+            }
+
+            @Override
+            public void uploaded(long frameBytes, long nanos) {
+                budget.uploaded(frameBytes, nanos);
+                shares.wake();
+            }
         };
     }
 
@@ -234,6 +287,7 @@ public final class Archiver implements RunningArchive {
     }
 
     private void wakeWaiters() {
+        shares.wake();
         lock.lock();
         try {
             changed.signalAll();
@@ -255,6 +309,7 @@ public final class Archiver implements RunningArchive {
 
     @Override
     public boolean await(PartitionRef ref, long incarnation, long fromOffset, long endOffset, Deadline deadline) {
+        budget.writeWaits();
         waiters.incrementAndGet();
         lock.lock();
         try {

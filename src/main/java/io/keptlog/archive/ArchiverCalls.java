@@ -21,8 +21,9 @@ final class ArchiverCalls {
      *
      * @param turn of the last {@link News} that the broker got; empty before the first
      * @param reachesStore whether it could archive in place of a broker that fails
+     * @param crowdedRound see {@link TopicShares#crowdedRound}
      */
-    record Poll(String broker, String turn, long version, Share share, boolean reachesStore) {}
+    record Poll(String broker, String turn, long version, Share share, boolean reachesStore, long crowdedRound) {}
 
     /**
      * The partitions that one broker owns.
@@ -33,7 +34,10 @@ final class ArchiverCalls {
         static final Share NOTHING = new Share(AtRisk.NOTHING, 0, List.of());
     }
 
-    /** @param all whether the ends replace those that the broker has; otherwise they are those that have changed */
+    /**
+     * @param all whether the ends replace those that the broker has; otherwise they are those that have changed
+     * @param grant this broker's part; null while writes are not limited
+     */
     record News(
             String broker,
             String turn,
@@ -41,7 +45,8 @@ final class ArchiverCalls {
             ArchiveStatus status,
             Duration keep,
             boolean all,
-            List<End> ends) {}
+            List<End> ends,
+            CommitBudget.@Nullable Grant grant) {}
 
     /** See {@link io.keptlog.storage.Archive#archivedEnd}. */
     record End(PartitionRef ref, long incarnation, long offset) {}

@@ -52,6 +52,8 @@ public final class BrokerArchive implements RunningArchive {
 
     private static final Duration ASK_AGAIN_AFTER = Duration.ofMillis(100);
 
+    private static final Duration GRANT_LASTS = Duration.ofSeconds(3);
+
     /** A change of the archiving broker normally takes less. */
     private static final Duration SILENCE_MAX = Duration.ofSeconds(30);
 
@@ -70,12 +72,16 @@ public final class BrokerArchive implements RunningArchive {
     private final PeriodicTask task = new PeriodicTask("archive-election", ROUND_EVERY, this::round);
     private final CountDownLatch waitsEnded = new CountDownLatch(1);
     private final Map<PartitionRef, End> ends = new ConcurrentHashMap<>();
+    private final TopicShares topics = new TopicShares(this::grant);
 
     private volatile Deadline standBack = Deadline.inNanos(0);
     private volatile @Nullable Choice chosen;
     private volatile @Nullable ArchiveTurn turn;
     private volatile @Nullable News news;
     private volatile ArchiverCalls.Share share = ArchiverCalls.Share.NOTHING;
+
+    /** Writes are not limited while no broker archives. */
+    private volatile Deadline grantEnds = Deadline.inNanos(0);
 
     /** When the last news, or the start, is too long ago. */
     private volatile Deadline silence = Deadline.in(SILENCE_MAX);
@@ -116,6 +122,7 @@ public final class BrokerArchive implements RunningArchive {
         } catch (KeptlogException e) {
             LOG.debug("no news of the archive: {}", e.reason());
         }
+        topics.wake();
     }
 
     private void elect(boolean willing) {
@@ -184,13 +191,19 @@ public final class BrokerArchive implements RunningArchive {
                 && cluster.isServing()
                 && !hasOtherArchive();
         var poll = new Poll(
-                cluster.broker(), last == null ? "" : last.turn(), last == null ? 0 : last.version(), share, reaches);
+                cluster.broker(),
+                last == null ? "" : last.turn(),
+                last == null ? 0 : last.version(),
+                share,
+                reaches,
+                topics.crowdedRound());
         News now = ask(new Request(poll, null), Deadline.in(CALL_WAIT), News.class);
         now.ends().forEach(end -> ends.put(end.ref(), end));
         if (now.all()) {
             ends.keySet().retainAll(now.ends().stream().map(End::ref).collect(Collectors.toSet()));
         }
         news = now;
+        grantEnds = Deadline.in(GRANT_LASTS);
         silence = Deadline.in(SILENCE_MAX);
     }
 
@@ -257,6 +270,16 @@ public final class BrokerArchive implements RunningArchive {
             }
         } while (!Deadline.in(ASK_AGAIN_AFTER).await(waitsEnded) && !deadline.passed());
         return false;
+    }
+
+    private CommitBudget.@Nullable Grant grant() {
+        News last = news;
+        return last == null || grantEnds.passed() || waitsEnded.getCount() == 0 ? null : last.grant();
+    }
+
+    @Override
+    public @Nullable Admission admit(PartitionRef ref, long bytes, Deadline deadline) {
+        return topics.admit(ref, bytes, deadline);
     }
 
     @Override
@@ -333,6 +356,7 @@ public final class BrokerArchive implements RunningArchive {
     @Override
     public void endWaits() {
         waitsEnded.countDown();
+        topics.wake();
     }
 
     /** The last broker of a cluster makes the last commit, even if the one that archived has only just stopped. */

@@ -121,6 +121,11 @@ final class ClusterBacklog implements Backlog {
         shares.put(broker, share);
     }
 
+    /** How many brokers have told their share lately; at least 1. */
+    int brokers() {
+        return Math.max(1, shares.asMap().size());
+    }
+
     /** The bytes are estimated from the average message. */
     AtRisk of(PartitionLog log, long archivedEnd) {
         PartitionLog.LogStatus status = log.status();

@@ -54,7 +54,8 @@ class ArchiveConfiguration {
                         given.rate().toBytes(),
                         given.verifyRate().toBytes(),
                         given.verifyEvery(),
-                        given.singleWriter());
+                        given.singleWriter(),
+                        given.writeTimeout());
         if (cluster.isPresent()) {
             return new MaybeArchiver(ofBroker(settings, cluster.get(), registry, clock));
         }

@@ -6,6 +6,7 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability.AtRisk;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
+import org.jspecify.annotations.Nullable;
 
 /** The second place of a server or a cluster, as the services see it. Thread-safe. */
 public interface Archive {
@@ -31,6 +32,22 @@ public interface Archive {
     default boolean await(
             PartitionRef ref, long incarnation, long epoch, long fromOffset, long endOffset, Deadline deadline) {
         return await(ref, incarnation, fromOffset, endOffset, deadline);
+    }
+
+    /**
+     * Call before an append. While {@code archived} writes are in use, waits until the next commit has room for so many more bytes of this topic.
+     *
+     * @return null at the deadline
+     */
+    @Nullable
+    Admission admit(PartitionRef ref, long bytes, Deadline deadline);
+
+    /** Room in the next commit. */
+    interface Admission {
+        Admission FREE = () -> {};
+
+        /** Call at most once, if nothing was stored. */
+        void giveBack();
     }
 
     /** The messages of a partition that are not in the archive. */

@@ -95,7 +95,14 @@ class ArchiveElectionTest {
     /** Commits only for writers that wait, and when it begins and ends. */
     private BrokerArchive start(BookKeeperStore broker, Path archive, int keepDays) {
         var settings = new ArchiveSettings(
-                url(archive), Duration.ofHours(1), Duration.ofDays(keepDays), 0, 0, Duration.ofDays(1), false);
+                url(archive),
+                Duration.ofHours(1),
+                Duration.ofDays(keepDays),
+                0,
+                0,
+                Duration.ofDays(1),
+                false,
+                Duration.ofSeconds(30));
         var started = new BrokerArchive(
                 settings,
                 altered(ArchivedCluster.class, broker.forArchive()),

@@ -51,8 +51,8 @@ class ArchiverTest {
             assertThat(ArchiveMarker.init(store)).isTrue();
             PartitionLog log = machine.create();
             PartitionSpec spec = log.spec();
-            var settings =
-                    new ArchiveSettings(url, Duration.ofMillis(50), Machine.KEEP, 0, 1 << 30, Machine.KEEP, false);
+            var settings = new ArchiveSettings(
+                    url, Duration.ofMillis(50), Machine.KEEP, 0, 1 << 30, Machine.KEEP, false, Duration.ofSeconds(30));
             try (var archiver =
                     new Archiver(settings, machine.source(), machine.node.store, diskBytes, machine.clock)) {
                 assertThat(archiver.status().protects()).isFalse();
@@ -62,12 +62,14 @@ class ArchiverTest {
                 assertThat(archiver.await(spec.ref(), spec.incarnation(), 0, archived, Deadline.in(PATIENCE)))
                         .isTrue();
                 Await.until("it is verified", PATIENCE, () -> archiver.status().lastVerified() != null);
+                assertThat(archiver.grant()).isNotNull();
 
                 Files.move(nas, directory.resolve("away"));
                 Files.createDirectory(nas);
                 machine.append(0, 40);
                 long end = log.status().endOffset();
                 Await.until("it fails", PATIENCE, () -> archiver.status().isStuck());
+                assertThat(archiver.grant()).as("writes are not limited").isNull();
                 assertThat(archiver.behind(log).messages()).isEqualTo(end - archived);
                 assertThat(archiver.deletableEnd(spec)).isEqualTo(archived);
                 assertThat(nas)
@@ -128,8 +130,8 @@ class ArchiverTest {
             fill(machine);
             Files.delete(directory.resolve("tmp"));
             machine.append(0, 1);
-            var settings =
-                    new ArchiveSettings(url, Duration.ofMillis(50), Duration.ofHours(1), 0, 0, Machine.KEEP, false);
+            var settings = new ArchiveSettings(
+                    url, Duration.ofMillis(50), Duration.ofHours(1), 0, 0, Machine.KEEP, false, Duration.ofSeconds(30));
             try (var archiver = new Archiver(settings, machine.source(), machine.node.store, 1 << 30, machine.clock)) {
                 archiver.start();
                 Await.until(
@@ -152,7 +154,8 @@ class ArchiverTest {
                 var machine = new Machine(store)) {
             fill(machine);
             machine.pass(Duration.ofDays(365));
-            var settings = new ArchiveSettings(url, Duration.ofHours(1), Machine.KEEP, 0, 0, Machine.KEEP, false);
+            var settings = new ArchiveSettings(
+                    url, Duration.ofHours(1), Machine.KEEP, 0, 0, Machine.KEEP, false, Duration.ofSeconds(30));
             try (var archiver = new Archiver(settings, machine.source(), machine.node.store, 1 << 30, machine.clock)) {
                 archiver.start();
                 Await.until("the jump is shown", PATIENCE, () -> archiver.status().problems().stream()
@@ -203,7 +206,8 @@ class ArchiverTest {
                 }
                 return method.invoke(real, arguments);
             });
-            var settings = new ArchiveSettings(url, Duration.ofHours(1), Machine.KEEP, 0, 0, Machine.KEEP, false);
+            var settings = new ArchiveSettings(
+                    url, Duration.ofHours(1), Machine.KEEP, 0, 0, Machine.KEEP, false, Duration.ofSeconds(30));
             try (var archiver = new Archiver(settings, hanging, machine.node.store, 1 << 30, machine.clock)) {
                 archiver.start();
                 assertThat(Deadline.in(PATIENCE).await(hangs)).isTrue();

@@ -77,7 +77,8 @@ class BadTimesTest {
     }
 
     static Archiver archiver(Machine machine, ArchiveUrl url, boolean singleWriter) {
-        var settings = new ArchiveSettings(url, Duration.ofMillis(50), Machine.KEEP, 0, 0, Machine.KEEP, singleWriter);
+        var settings = new ArchiveSettings(
+                url, Duration.ofMillis(50), Machine.KEEP, 0, 0, Machine.KEEP, singleWriter, Duration.ofSeconds(30));
         var archiver = new Archiver(settings, machine.source(), machine.node.store, 1L << 40, machine.clock);
         archiver.start();
         return archiver;

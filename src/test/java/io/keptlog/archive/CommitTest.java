@@ -380,7 +380,8 @@ class CommitTest {
             assertThat(ArchiveMarker.init(place)).isTrue();
         }
         // With this interval, only the start and a waiting writer begin a commit.
-        var settings = new ArchiveSettings(url, Duration.ofHours(1), Machine.KEEP, 0, 0, Machine.KEEP, false);
+        var settings = new ArchiveSettings(
+                url, Duration.ofHours(1), Machine.KEEP, 0, 0, Machine.KEEP, false, Duration.ofSeconds(30));
         try (var archiver = new Archiver(settings, machine.source(), machine.node.store, 1 << 30, machine.clock)) {
             long first = deleteOldSegments(Gap.Reason.RETENTION);
             archiver.start();

@@ -66,7 +66,7 @@ public final class ServiceFixture {
     private final DurabilityStrategies strategies =
             new DurabilityStrategies(new ReplicatedStrategy(), new PersistedStrategy());
     public final ProduceService produce =
-            new ProduceService(catalogStore, openLogs, strategies, ServiceObserver.NONE, TIMEOUT);
+            new ProduceService(catalogStore, openLogs, ArchiveService.NONE, strategies, ServiceObserver.NONE, TIMEOUT);
     public final PollService poll =
             new PollService(catalogStore, openLogs, offsetStore, strategies, ServiceObserver.NONE, TIMEOUT);
     public final OffsetService offsets = new OffsetService(catalogStore, openLogs, offsetStore, strategies, TIMEOUT);

@@ -99,7 +99,7 @@ public final class Committer implements Closeable {
                 lineage,
                 draft,
                 new Reconciler(draft, committed.summary(), skippedEnds, settings.keep),
-                new Uploader(draft, builder, settings.objectBytes / PACKS_PER_OBJECT_MAX),
+                new Uploader(draft, builder, throttle, settings.objectBytes / PACKS_PER_OBJECT_MAX),
                 new Repacker(draft, builder));
         checkedMillis = clock.millis();
         session = open;

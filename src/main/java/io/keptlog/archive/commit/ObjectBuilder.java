@@ -133,6 +133,10 @@ final class ObjectBuilder implements Source.Room {
                 .put(buffer.flip());
     }
 
+    long frameBytes() {
+        return frameBytes;
+    }
+
     boolean isEmpty() {
         return frameBytes == 0;
     }

@@ -8,4 +8,11 @@ public interface Throttle {
     Throttle NONE = bytes -> {};
 
     void before(long bytes) throws IOException;
+
+    /**
+     * An object with new frames has been stored.
+     *
+     * @param nanos the time to read, compress and upload them
+     */
+    default void uploaded(long frameBytes, long nanos) {}
 }

@@ -21,6 +21,7 @@ final class Uploader {
 
     private final Draft draft;
     private final ObjectBuilder builder;
+    private final Throttle throttle;
     private final long packMinBytes;
 
     /** The partitions as they will be when the object in the builder is stored. */
@@ -28,15 +29,19 @@ final class Uploader {
 
     private final List<Extent> extents = new ArrayList<>();
 
-    Uploader(Draft draft, ObjectBuilder builder, long packMinBytes) {
+    /** When the work on the object in the builder began. */
+    private long beganNanos;
 
+    Uploader(Draft draft, ObjectBuilder builder, Throttle throttle, long packMinBytes) {
         this.draft = draft;
         this.builder = builder;
+        this.throttle = throttle;
         this.packMinBytes = packMinBytes;
     }
 
     /** @param incomplete gets a sentence for each log that cannot be read to its end */
     void upload(List<SourceLog> logs, long nowMillis, List<String> incomplete) throws IOException {
+        beganNanos = System.nanoTime();
         builder.clear();
         staged.clear();
         extents.clear();
@@ -57,6 +62,7 @@ final class Uploader {
 
     private void add(SourceLog from, boolean alone, long nowMillis, List<String> incomplete) throws IOException {
         ArchivedLog log = draft.get(from.spec().ref());
+        long triedNanos = System.nanoTime();
         try {
             for (var added = builder.addNext(log, from); added != null; added = builder.addNext(log, from)) {
                 log = grown(log, added, from);
@@ -66,8 +72,11 @@ final class Uploader {
                     flush(alone, nowMillis);
                     log = draft.get(log.ref());
                 }
+                triedNanos = System.nanoTime();
             }
         } catch (Source.UnreadableException e) {
+            // A read that hung says nothing about the speed of uploads.
+            beganNanos += System.nanoTime() - triedNanos;
             incomplete.add("Partition " + log.ref() + " is archived only below offset " + log.endOffset() + ": "
                     + e.getMessage() + ".");
         }
@@ -90,7 +99,10 @@ final class Uploader {
         if (builder.isEmpty()) {
             return;
         }
+        long frameBytes = builder.frameBytes();
         DataObject object = draft.upload(builder);
+        throttle.uploaded(frameBytes, System.nanoTime() - beganNanos);
+        beganNanos = System.nanoTime();
         long commit = DataObject.commitOf(object.key());
         for (ArchivedLog log : staged.values()) {
             ArchivedLog.Mixed before = log.mixed();

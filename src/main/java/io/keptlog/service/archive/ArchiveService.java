@@ -8,15 +8,17 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.service.send.AppendGate;
 import io.keptlog.service.send.ProduceService;
 import io.keptlog.storage.Archive;
 import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.frame.FrameHeader;
 import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** What requests and retention ask of the archive, on a server that may have none. Thread-safe. */
-public final class ArchiveService {
+public final class ArchiveService implements AppendGate {
     public static final ArchiveService NONE = new ArchiveService(null, Duration.ZERO);
 
     private static final String HEADER = "Keptlog-Durability";
@@ -43,6 +45,25 @@ public final class ArchiveService {
                     "The durability 'archived' needs an archive, and this server has none (keptlog.archive.url). Nothing was stored.",
                     HEADER);
         }
+    }
+
+    /** Leaves the last quarter of the time for the append. */
+    @Override
+    public Archive.Admission admit(PartitionRef ref, int bodyBytes, Deadline write) {
+        Archive archive = archive();
+        Archive.Admission admission = archive == null
+                ? Archive.Admission.FREE
+                : archive.admit(
+                        ref,
+                        (long) FrameHeader.HEADER_BYTES + bodyBytes,
+                        Deadline.inNanos(write.remainingNanos() / 4 * 3));
+        if (admission == null) {
+            throw KeptlogException.retryable(
+                    ErrorCode.SERVER_BUSY,
+                    "This topic is written faster than the archive can copy it, which would make 'archived' writes time out. The batch was not stored; retry in 1 s.",
+                    1);
+        }
+        return admission;
     }
 
     /** Null without an archive. */

@@ -21,6 +21,7 @@ import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
 import io.keptlog.service.OpenLogs;
+import io.keptlog.storage.Archive;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.Appended;
@@ -40,6 +41,7 @@ public final class ProduceService {
     private final Catalog catalog;
     private final DurabilityStrategies strategies;
     private final OpenLogs openLogs;
+    private final AppendGate gate;
     private final ServiceObserver observer;
     private final Duration writeTimeout;
     private final HeldBatches held = new HeldBatches(HeldBatches.HOLD, HeldBatches.PER_USER_MAX);
@@ -50,12 +52,14 @@ public final class ProduceService {
     public ProduceService(
             Catalog catalog,
             OpenLogs openLogs,
+            AppendGate gate,
             DurabilityStrategies strategies,
             ServiceObserver observer,
             Duration writeTimeout) {
         this.strategies = strategies;
         this.catalog = catalog;
         this.openLogs = openLogs;
+        this.gate = gate;
         this.observer = observer;
         this.writeTimeout = writeTimeout;
     }
@@ -253,15 +257,31 @@ public final class ProduceService {
      * Appends a batch to the route's partition.
      *
      * @throws KeptlogException PARTITION_NOT_FOUND (this incarnation was deleted or purged), PARTITION_FENCED, NO_SPACE,
-     *     TRANSIENT_NOT_ACCEPTED, SEQUENCE_GAP, SEQUENCE_REUSED, PRODUCER_FENCED, OFFSET_MISMATCH, SHUTTING_DOWN: nothing was stored
+     *     TRANSIENT_NOT_ACCEPTED, SEQUENCE_GAP, SEQUENCE_REUSED, PRODUCER_FENCED, OFFSET_MISMATCH, SERVER_BUSY, SHUTTING_DOWN: nothing was stored
      */
     public Pending append(Route route, MessageBatch batch) {
         return append(route, batch, Deadline.in(writeTimeout));
     }
 
-    private Pending append(Route route, MessageBatch messages, Deadline deadline) {
-        MessageBatch batch = messages.storedWith(route.compression());
+    private Pending append(Route route, MessageBatch batch, Deadline deadline) {
         long start = System.nanoTime();
+        Archive.Admission admission = gate.admit(route.partition().ref(), batch.bodyLength(), deadline);
+        try {
+            Pending pending = appendAdmitted(route, batch, start, deadline);
+            if (pending.duplicate()) {
+                admission.giveBack();
+            }
+            return pending;
+        } catch (KeptlogException e) {
+            if (e.code() != ErrorCode.PRODUCE_TIMEOUT) {
+                admission.giveBack();
+            }
+            throw e;
+        }
+    }
+
+    private Pending appendAdmitted(Route route, MessageBatch messages, long start, Deadline deadline) {
+        MessageBatch batch = messages.storedWith(route.compression());
         PartitionLog log = openLogs.require(route.partition(), deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED);
         IdempotentAppend.Result result = batch.producer() == null
                 ? new IdempotentAppend.Result(log.append(batch, deadline), Content.SAME)

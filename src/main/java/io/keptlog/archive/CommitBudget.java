@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How much may be written for the next commit, so that {@code archived} writes are confirmed in time (docs/adr/0150). It follows the measured speed of the
+ * uploads. Only the archiver's thread reports commits and uploads; any thread may call the rest.
+ */
+final class CommitBudget {
+    /** There is a budget for so long after an {@code archived} write. */
+    static final Duration IN_USE_FOR = Duration.ofHours(1);
+
+    /** A write waits for the running commit and for its own. The rest is a margin for brokers that learn late of a commit, and for a store that slows down. */
+    private static final int COMMITS_PER_TIMEOUT = 6;
+
+    private static final long UNMEASURED_BYTES = 32 << 20;
+    private static final long MIN_BYTES = 256 << 10;
+
+    /** The time of a smaller upload is mostly latency, unless the store is slow. */
+    private static final long SAMPLE_BYTES = 4 << 20;
+
+    private static final double OLD_SAMPLES_WEIGHT = 0.75;
+
+    private final InstantSource clock;
+    private final double commitNanos;
+    private final double maxBytes;
+    private volatile Grant grant;
+    private volatile @Nullable Instant lastWait;
+    private volatile boolean suspended;
+
+    private double sampledBytes;
+    private double sampledNanos;
+    private long uploadedInRound;
+
+    /** @param round changes when the bytes may be written once more; never 0 */
+    record Grant(long round, long bytes) {
+        Grant dividedBy(int brokers) {
+            return new Grant(round, bytes / brokers);
+        }
+    }
+
+    /** @param uploadBytesPerSecond 0 for no limit */
+    CommitBudget(Duration writeTimeout, long uploadBytesPerSecond, InstantSource clock) {
+        this.clock = clock;
+        this.commitNanos = (double) writeTimeout.toNanos() / COMMITS_PER_TIMEOUT;
+        this.maxBytes = uploadBytesPerSecond == 0
+                ? Double.MAX_VALUE
+                : (double) uploadBytesPerSecond * commitNanos / (double) TimeUnit.SECONDS.toNanos(1);
+        // Brokers must not mistake a round for one of the archiver before.
+        this.grant = new Grant(ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2), bounded(UNMEASURED_BYTES));
+    }
+
+    private long bounded(double bytes) {
+        return Math.max(MIN_BYTES, (long) Math.min(maxBytes, bytes));
+    }
+
+    void writeWaits() {
+        lastWait = clock.instant();
+    }
+
+    /** Null while nobody uses {@code archived} writes, and while the budget is suspended. */
+    @Nullable
+    Grant grant() {
+        Instant last = lastWait;
+        return last != null
+                        && !suspended
+                        && Duration.between(last, clock.instant()).abs().compareTo(IN_USE_FOR) < 0
+                ? grant
+                : null;
+    }
+
+    /** Call when a commit begins. */
+    void nextRound() {
+        uploadedInRound = 0;
+        grant = new Grant(grant.round + 1, grant.bytes);
+    }
+
+    /** Call when a commit has failed. */
+    void suspend() {
+        suspended = true;
+    }
+
+    void resume() {
+        suspended = false;
+    }
+
+    void uploaded(long frameBytes, long nanos) {
+        if (frameBytes >= Math.min(SAMPLE_BYTES, grant.bytes / 8)) {
+            sampledBytes = OLD_SAMPLES_WEIGHT * sampledBytes + (double) frameBytes;
+            sampledNanos = OLD_SAMPLES_WEIGHT * sampledNanos + (double) Math.max(1, nanos);
+            grant = new Grant(grant.round, bounded(commitNanos * sampledBytes / sampledNanos));
+        }
+        uploadedInRound += frameBytes;
+        // A commit with a large backlog must not stop the writers until it ends. They get half of what it uploads.
+        if (uploadedInRound / 2 >= grant.bytes) {
+            nextRound();
+            resume();
+        }
+    }
+}

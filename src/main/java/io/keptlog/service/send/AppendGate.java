@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.send;
+
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.storage.Archive;
+
+/** Holds back the batches of a topic that is written faster than the archive can copy it. Thread-safe. */
+public interface AppendGate {
+    /** @throws io.keptlog.domain.KeptlogException SERVER_BUSY: the batch must not be appended */
+    Archive.Admission admit(PartitionRef ref, int bodyBytes, Deadline write);
+}
