@@ -238,10 +238,13 @@ final class ClaimMachine {
         do {
             token = random.nextLong();
         } while ((int) token == 0 || (int) token == Job.BY_OPERATOR || state.claims.get(token) != null);
-        long[] offsets = jobs.stream().mapToLong(job -> job.offset).toArray();
-        int[] deliveries = jobs.stream().mapToInt(job -> job.deliveries + 1).toArray();
+        var offsets = new long[jobs.size()];
+        var deliveries = new int[jobs.size()];
         Map<Long, Copy> copies = new HashMap<>();
-        for (Job job : jobs) {
+        for (int i = 0; i < offsets.length; i++) {
+            Job job = jobs.get(i);
+            offsets[i] = job.offset;
+            deliveries[i] = job.deliveries + 1;
             if (job.copy != null) {
                 copies.put(job.offset, job.copy);
             }
@@ -335,7 +338,7 @@ final class ClaimMachine {
             }
         }
         if (!news.isEmpty()) {
-            change(new Change.Finished(OffsetRuns.of(news.stream())));
+            change(new Change.Finished(news.size() == offsets.length ? named : OffsetRuns.of(news.stream())));
             count(news.size(), 0);
             endDeadRow();
             endIfEmpty(claim);
@@ -484,10 +487,15 @@ final class ClaimMachine {
 
     private List<Job> held(Claim claim) {
         var held = new ArrayList<Job>();
-        for (long offset : claim.offsets().toArray()) {
-            Job job = window.get(offset);
-            if (job != null && holds(claim, job)) {
-                held.add(job);
+        OffsetRuns offsets = claim.offsets();
+        for (int run = 0; run < offsets.runs(); run++) {
+            long to = offsets.to(run);
+            for (Job job = window.next(Tally.ALL, offsets.from(run));
+                    job != null && job.offset < to;
+                    job = job.offset + 1 < to ? window.next(Tally.ALL, job.offset + 1) : null) {
+                if (holds(claim, job)) {
+                    held.add(job);
+                }
             }
         }
         return held;
@@ -513,7 +521,7 @@ final class ClaimMachine {
 
     private void mark(List<Job> jobs, Function<Job, Marked> condition) {
         int died = 0;
-        for (Marked marked : ClaimState.marks(jobs.stream(), job -> legal(job, condition.apply(job)))) {
+        for (Marked marked : ClaimState.marks(jobs, job -> legal(job, condition.apply(job)))) {
             change(marked);
             died += marked.phase() == Phase.DEAD ? marked.offsets().toArray().length : 0;
         }

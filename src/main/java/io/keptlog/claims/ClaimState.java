@@ -15,7 +15,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.function.Function;
 import java.util.stream.LongStream;
-import java.util.stream.Stream;
 
 /**
  * What a group has done in one partition. Everything that must outlast a restart changes only by {@link #apply}, so a replay of the same changes leads to
@@ -201,7 +200,7 @@ final class ClaimState {
                 counts,
                 new Change.Finished(new OffsetRuns(finished.build().toArray()))));
         changes.addAll(marks(
-                window.all(Tally.ALL, 0).filter(job -> job.claim != 0),
+                window.all(Tally.ALL, 0).filter(job -> job.claim != 0).toList(),
                 job -> new Marked(
                         OffsetRuns.NONE,
                         job.phase == Phase.PAUSED ? Phase.WAITING : job.phase,
@@ -219,10 +218,18 @@ final class ClaimState {
      *
      * @param condition its offsets are {@link OffsetRuns#NONE}
      */
-    static List<Marked> marks(Stream<Job> jobs, Function<Job, Marked> condition) {
+    static List<Marked> marks(List<Job> jobs, Function<Job, Marked> condition) {
         var alike = new LinkedHashMap<Marked, LongStream.Builder>();
-        jobs.forEachOrdered(job -> alike.computeIfAbsent(condition.apply(job), c -> LongStream.builder())
-                .add(job.offset));
+        Marked last = null;
+        LongStream.Builder ofLast = LongStream.builder();
+        for (Job job : jobs) {
+            Marked next = condition.apply(job);
+            if (!next.equals(last)) {
+                last = next;
+                ofLast = alike.computeIfAbsent(next, c -> LongStream.builder());
+            }
+            ofLast.add(job.offset);
+        }
         var changes = new ArrayList<Marked>();
         alike.forEach((c, offsets) -> changes.add(new Marked(
                 OffsetRuns.of(offsets.build().toArray()),

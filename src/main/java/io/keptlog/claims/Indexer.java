@@ -56,7 +56,9 @@ final class Indexer {
                 return null;
             }
             try {
-                if (!machine.intake.laterJobsCanCome() || !step(machine, machine.intake.room())) {
+                // Each step is followed by a new pick, so a large claim takes large steps.
+                if (!machine.intake.laterJobsCanCome()
+                        || !step(machine, withinRoom(machine, Math.max(STEP_MESSAGES, wanted.maxMessages())))) {
                     break;
                 }
             } catch (KeptlogException e) {
@@ -75,7 +77,7 @@ final class Indexer {
     boolean readAhead(ClaimMachine machine, BooleanSupplier wanted) {
         var turn = Deadline.inMillis(CALL_MAX_MILLIS);
         for (int steps = 0; steps == 0 || (steps < CALL_STEPS_MAX && !turn.passed()); steps++) {
-            if (!wanted.getAsBoolean() || !step(machine, machine.intake.room())) {
+            if (!wanted.getAsBoolean() || !step(machine, withinRoom(machine, STEP_MESSAGES))) {
                 return false;
             }
         }
@@ -137,14 +139,18 @@ final class Indexer {
                 1);
     }
 
+    private static int withinRoom(ClaimMachine machine, int messages) {
+        return Math.min(machine.intake.room(), messages);
+    }
+
     /** @return whether the machine has learned anything */
-    private boolean step(ClaimMachine machine, int room) {
-        if (room == 0) {
+    private boolean step(ClaimMachine machine, int messages) {
+        if (messages == 0) {
             return false;
         }
         long from = machine.intake.nextOffset();
         var jobs = new ArrayList<Job>();
-        try (Slice slice = log.read(from, Math.min(room, STEP_MESSAGES), STEP_BYTES, Visibility.TOPIC)) {
+        try (Slice slice = log.read(from, messages, STEP_BYTES, Visibility.TOPIC)) {
             Slice.Gap gap = slice.gap();
             if (gap != null) {
                 missing(machine, gap);

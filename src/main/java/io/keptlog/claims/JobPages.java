@@ -41,6 +41,8 @@ final class JobPages {
     private long held;
     private long packedBytes;
     private long packings;
+    /** The last of the open pages, if it is known. Most calls are about the neighbour of the previous job. */
+    private @Nullable Page recent;
 
     // --- single jobs ---
 
@@ -83,6 +85,9 @@ final class JobPages {
     }
 
     private @Nullable Page pageOf(long offset) {
+        if (recent != null && recent.spans(offset)) {
+            return recent;
+        }
         Map.Entry<Long, Page> entry = pages.floorEntry(offset);
         return entry == null ? null : entry.getValue();
     }
@@ -98,33 +103,39 @@ final class JobPages {
     /** The first job at or after this offset. */
     @Nullable
     Job next(long offset) {
-        trim();
-        for (Map.Entry<Long, Page> entry = startAt(pages, offset);
-                entry != null;
-                entry = pages.higherEntry(entry.getKey())) {
-            List<Job> jobs = open(entry.getValue());
-            int index = Page.indexOf(jobs, offset);
-            if (index < jobs.size()) {
-                return jobs.get(index);
-            }
-        }
-        return null;
+        return next(Tally.ALL, offset);
     }
 
     /** The first job of this kind at or after this offset. */
     @Nullable
     Job next(Tally tally, long offset) {
         trim();
-        refresh();
-        TreeMap<Long, Page> candidates = having.get(tally.index());
+        Job near = recent != null && recent.spans(offset) ? nextOn(recent, tally, offset) : null;
+        return near != null ? near : search(tally, offset);
+    }
+
+    private @Nullable Job search(Tally tally, long offset) {
+        TreeMap<Long, Page> candidates = pages;
+        if (tally != Tally.ALL) {
+            refresh();
+            candidates = having.get(tally.index());
+        }
         for (Map.Entry<Long, Page> entry = startAt(candidates, offset);
                 entry != null;
                 entry = candidates.higherEntry(entry.getKey())) {
-            List<Job> jobs = open(entry.getValue());
-            for (int index = Page.indexOf(jobs, offset); index < jobs.size(); index++) {
-                if ((Tally.of(jobs.get(index)) & tally.bit()) != 0) {
-                    return jobs.get(index);
-                }
+            Job job = nextOn(entry.getValue(), tally, offset);
+            if (job != null) {
+                return job;
+            }
+        }
+        return null;
+    }
+
+    private @Nullable Job nextOn(Page page, Tally tally, long offset) {
+        List<Job> jobs = open(page);
+        for (int index = Page.indexOf(jobs, offset); index < jobs.size(); index++) {
+            if ((Tally.of(jobs.get(index)) & tally.bit()) != 0) {
+                return jobs.get(index);
             }
         }
         return null;
@@ -179,8 +190,9 @@ final class JobPages {
     // --- packing ---
 
     private List<Job> open(Page page) {
-        if (open.isEmpty() || open.getLast() != page) {
+        if (page != recent) {
             open.addLast(page);
+            recent = page;
         }
         return page.open();
     }
@@ -191,7 +203,9 @@ final class JobPages {
             page.packed = null;
             page.stored = false;
         }
-        changed.add(page);
+        if (changed.isEmpty() || changed.getLast() != page) {
+            changed.add(page);
+        }
     }
 
     private void drop(Page page) {
@@ -199,6 +213,7 @@ final class JobPages {
         summarize(page, Summary.EMPTY);
         changed.remove(page);
         open.remove(page);
+        recent = null;
         pages.remove(page.from);
     }
 
@@ -265,6 +280,7 @@ final class JobPages {
         }
         closing.jobs = null;
         open.remove(closing);
+        recent = null;
     }
 
     // --- snapshots ---

@@ -92,6 +92,11 @@ final class Page {
         }
     }
 
+    /** Whether the page is open, and the offset is neither before it nor behind its last job. */
+    boolean spans(long offset) {
+        return jobs != null && !jobs.isEmpty() && from <= offset && offset <= jobs.getLast().offset;
+    }
+
     List<Job> open() {
         if (jobs == null) {
             jobs = packed == null ? new ArrayList<>() : JobCodec.unpack(packed);
@@ -115,6 +120,11 @@ final class Page {
     static int indexOf(List<Job> jobs, long offset) {
         int low = 0;
         int high = jobs.size();
+        // Most pages have no holes.
+        long guess = high == 0 ? -1 : offset - jobs.getFirst().offset;
+        if (guess >= 0 && guess < high && jobs.get((int) guess).offset == offset) {
+            return (int) guess;
+        }
         while (low < high) {
             int middle = (low + high) >>> 1;
             if (jobs.get(middle).offset < offset) {

@@ -59,7 +59,7 @@ final class Window {
 
     @Nullable
     Job next(Tally tally, long offset) {
-        return tally == Tally.ALL ? pages.next(offset) : pages.next(tally, offset);
+        return pages.next(tally, offset);
     }
 
     /** Ascending, and lazy. */
@@ -259,7 +259,9 @@ final class Window {
             if (job == null || job.offset >= to) {
                 break;
             }
-            update(job.offset, same -> same.read = false);
+            if (chain(job) != Job.NO_KEY) {
+                update(job.offset, same -> same.read = false);
+            }
             pages.remove(job.offset);
             at = job.offset + 1;
         }
