@@ -3,6 +3,7 @@ package io.keptlog.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.system.harness.Await;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -11,6 +12,9 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
@@ -190,6 +194,28 @@ class ClientPrefetchTest extends ClientFixture {
         assertThat(handled)
                 .hasSize(JOBS)
                 .allMatch(event -> event.deliveryCount() == (event.offset() == JOBS / 2 ? 2 : 1));
+    }
+
+    @Test
+    void aLaterJobOfAClaimGetsItsWholeTime() throws InterruptedException {
+        store("first", "second");
+        Duration limit = Duration.ofSeconds(2);
+        var endOfFirst = new AtomicLong();
+        var interruptedAfter = new LinkedBlockingQueue<Duration>();
+        worker(client).maxMessages(2).handlerTimeout(limit).start(event -> {
+            if (event.offset() == 0) {
+                Await.pause(200);
+                endOfFirst.set(System.nanoTime());
+                return;
+            }
+            try {
+                release.await();
+            } finally {
+                interruptedAfter.add(Duration.ofNanos(System.nanoTime() - endOfFirst.get()));
+            }
+        });
+        assertThat(interruptedAfter.poll(PATIENCE.toSeconds(), TimeUnit.SECONDS))
+                .isGreaterThanOrEqualTo(limit);
     }
 
     @Test

@@ -6,7 +6,8 @@ import io.keptlog.client.internal.Request;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.HashSet;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -33,7 +34,10 @@ final class Lease implements AutoCloseable {
     private final String claimPath;
     private final long intervalMillis;
     private final Backoff backoff = new Backoff();
-    private final Set<Call> calls = new HashSet<>();
+    /** Oldest first. */
+    private final Deque<Call> calls = new ArrayDeque<>();
+    /** Due no later than the oldest call's deadline. A timer for each call would take longer than a short job. */
+    private @Nullable Future<?> timeout;
     private @Nullable Future<?> extension;
     private Runnable onClose = () -> {};
     private State state = State.HELD;
@@ -61,7 +65,12 @@ final class Lease implements AutoCloseable {
 
     private static final class Call {
         final Thread thread = Thread.currentThread();
+        final long deadlineNanos;
         State state = State.HELD;
+
+        Call(Duration limit) {
+            deadlineNanos = System.nanoTime() + limit.toNanos();
+        }
     }
 
     /**
@@ -125,13 +134,16 @@ final class Lease implements AutoCloseable {
         }
     }
 
-    /** Calls the handler on this thread, unless the lease has ended. */
+    /**
+     * Calls the handler on this thread, unless the lease has ended.
+     *
+     * @param limit the same for all calls
+     */
     Result call(BatchHandler handler, List<Event> events, Duration limit) {
-        var call = new Call();
-        if (!enter(call)) {
+        Call call = enter(limit);
+        if (call == null) {
             return new Result(State.CANCELLED, null);
         }
-        Future<?> timeout = timer.schedule(() -> timeOut(call), limit.toNanos(), TimeUnit.NANOSECONDS);
         Throwable thrown = null;
         try {
             handler.handle(events);
@@ -139,7 +151,6 @@ final class Lease implements AutoCloseable {
             thrown = failure;
         }
         State ended = leave(call);
-        cancel(timeout);
         if (ended == State.LOST && thrown == null) {
             // A handler that catches its interrupt and returns has not done the work.
             thrown = new InterruptedException("The handler's time was up, or its claim was lost.");
@@ -148,8 +159,16 @@ final class Lease implements AutoCloseable {
         return new Result(ended, ended == State.CANCELLED ? null : thrown);
     }
 
-    private synchronized boolean enter(Call call) {
-        return state == State.HELD && calls.add(call);
+    private synchronized @Nullable Call enter(Duration limit) {
+        if (state != State.HELD) {
+            return null;
+        }
+        var call = new Call(limit);
+        calls.add(call);
+        if (timeout == null) {
+            timeout = timer.schedule(this::timeOut, limit.toNanos(), TimeUnit.NANOSECONDS);
+        }
+        return call;
     }
 
     /** Also clears an interrupt that was meant for the handler. */
@@ -160,10 +179,18 @@ final class Lease implements AutoCloseable {
     }
 
     /** Other calls keep their own time. They began only a moment later, so the rest of the lease is enough for them. */
-    private synchronized void timeOut(Call call) {
-        if (calls.contains(call) && call.state == State.HELD) {
-            state = State.LOST;
-            interrupt(call, State.LOST);
+    private synchronized void timeOut() {
+        timeout = null;
+        for (Call call : calls) {
+            long leftNanos = call.deadlineNanos - System.nanoTime();
+            if (leftNanos > 0) {
+                timeout = timer.schedule(this::timeOut, leftNanos, TimeUnit.NANOSECONDS);
+                return;
+            }
+            if (call.state == State.HELD) {
+                state = State.LOST;
+                interrupt(call, State.LOST);
+            }
         }
     }
 
@@ -188,6 +215,7 @@ final class Lease implements AutoCloseable {
     public synchronized void close() {
         state = State.CLOSED;
         cancel(extension);
+        cancel(timeout);
         onClose.run();
     }
 
