@@ -85,6 +85,7 @@ final class TrainingRun {
         try (var server = start("single")) {
             createTopics(server);
             use(length, server);
+            EventTraining.run(url(server), token, length);
         }
         // A start with data needs other classes than the first one.
         start("single").close();
@@ -190,10 +191,13 @@ final class TrainingRun {
         }
     }
 
+    private static String url(ConfigurableApplicationContext server) {
+        return "http://" + HOST + ":" + server.getEnvironment().getRequiredProperty("local.server.port");
+    }
+
     private String send(ConfigurableApplicationContext server, String method, String path, String body)
             throws IOException, InterruptedException {
-        String port = server.getEnvironment().getRequiredProperty("local.server.port");
-        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create("http://" + HOST + ":" + port + path))
+        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(url(server) + path))
                 .timeout(Duration.ofMinutes(1))
                 .method(method, body.isEmpty() ? BodyPublishers.noBody() : BodyPublishers.ofString(body))
                 .header("Content-Type", "application/json");

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog;
+
+import io.keptlog.client.KeptlogClient;
+import io.keptlog.client.Message;
+import io.keptlog.client.Producer;
+import io.keptlog.client.Reader;
+import io.keptlog.client.Worker;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/** The part of the {@link TrainingRun} that sends, reads and claims events, as an application with the Java client does. */
+final class EventTraining {
+    private static final String NAME = "events";
+    private static final Duration WAIT_MAX = Duration.ofMinutes(1);
+    private static final int BURST_EVENTS = 3_000;
+    private static final int ROUNDS_PER_BURST = 50;
+    private static final int KEYS = 100;
+
+    private EventTraining() {}
+
+    @SuppressWarnings("try") // The worker only has to run.
+    static void run(String url, String token, Duration length) throws InterruptedException, TimeoutException {
+        var handled = new Semaphore(0);
+        try (var client = KeptlogClient.builder().urls(url).token(token).build()) {
+            client.admin().createStream(NAME);
+            client.admin().createTopic(NAME, NAME, 1, Map.of("durability", "persisted"));
+            Reader reader = client.newReader(NAME, NAME).build();
+            try (Producer producer = client.newProducer().build();
+                    Worker worker = client.newWorker(NAME, NAME, NAME).start(event -> handled.release())) {
+                long end = System.nanoTime() + length.toNanos();
+                for (int round = 0; System.nanoTime() - end < 0; round++) {
+                    int events = round % ROUNDS_PER_BURST == 0 ? BURST_EVENTS : 1;
+                    send(producer, events, round % 3 == 0);
+                    read(reader, events);
+                    if (!handled.tryAcquire(events, WAIT_MAX.toNanos(), TimeUnit.NANOSECONDS)) {
+                        throw new TimeoutException("The worker did not get its events.");
+                    }
+                }
+            }
+        }
+    }
+
+    private static void send(Producer producer, int events, boolean withKeys) {
+        Message message = Message.of(new byte[200]);
+        for (int i = 1; i < events; i++) {
+            var unused = producer.send(NAME, NAME, withKeys ? message.withKey("key-" + i % KEYS) : message);
+        }
+        producer.send(NAME, NAME, message).join();
+    }
+
+    private static void read(Reader reader, int events) throws TimeoutException {
+        for (int left = events; left > 0; ) {
+            int got = reader.poll(WAIT_MAX).events().size();
+            if (got == 0) {
+                throw new TimeoutException("The reader did not get its events.");
+            }
+            left -= got;
+        }
+    }
+}
