@@ -22,15 +22,15 @@ import run
 TARGET = run.HERE.parent / "target"
 LOADS = run.HERE.parent / "src/test/java/io/keptlog/bench/kafka"
 BUFFERS = ["send.buffer.bytes=-1", "receive.buffer.bytes=-1"]
-BATCHES = [*BUFFERS, "batch.size=524288", "linger.ms=5"]
+BATCHES = [*BUFFERS, "batch.size=1000000", "linger.ms=5"]
 AT_ONCE = [*BUFFERS, "linger.ms=0"]
-# The title of each row, and Kafka's settings for it. --kafka-setting tries others.
+# The title of each row, and Kafka's settings for it: the fastest of those that were tried with --kafka-setting.
 ROWS = {
-    "read": ("a reader, 256 B", [*BUFFERS, "max.poll.records=10000"]),
+    "read": ("a reader, 256 B", [*BUFFERS, "max.poll.records=20000", "max.partition.fetch.bytes=4194304"]),
     "work": ("16 workers with the default settings", []),
     "stream": ("one thread that streams 256 B", BATCHES),
     "wait": ("one thread that waits for each 1 KB", AT_ONCE),
-    "wait64": ("64 threads that wait for each 1 KB", [*AT_ONCE, "batch.size=131072"]),
+    "wait64": ("64 threads that wait for each 1 KB", [*AT_ONCE, "batch.size=131072", "max.in.flight.requests.per.connection=1"]),
     "latency": ("from a send to its handler", AT_ONCE),
 }
 BROKER = """
@@ -116,6 +116,17 @@ def compile_loads(jar: str, kafka: str, directory: str) -> str:
     return class_path
 
 
+def as_packaged(jar: str, directory: str) -> str:
+    """Returns the jar as the packages and the image have it: unpacked, and with a trained cache."""
+    home = pathlib.Path(directory, "server")
+    subprocess.run([run.JAVA, "-Djarmode=tools", "-jar", jar, "extract", "--destination", str(home)], check=True)
+    unpacked = str(home / pathlib.Path(jar).name)
+    training = [run.JAVA, f"-XX:AOTCacheOutput={home}/keptlog.aot", "-cp", unpacked, "io.keptlog.TrainingRun", "10", "single"]
+    with open(TARGET / "bench-training.log", "wb") as log:
+        subprocess.run(training, cwd=home, stdout=log, stderr=log, check=True)
+    return unpacked
+
+
 def start(side: str, jar: str, kafka: str) -> run.Process:
     if side == "keptlog":
         return run.Keptlog(side, jar)
@@ -165,6 +176,7 @@ def main() -> None:
     parser.add_argument("--only", default=",".join(ROWS), help="some of the rows %(default)s")
     parser.add_argument("--side", choices=["keptlog", "kafka"], help="only this one")
     parser.add_argument("--jar", default=str(TARGET / "keptlog.jar"))
+    parser.add_argument("--packaged", action="store_true", help="give Keptlog's server the ahead-of-time cache of its packages")
     parser.add_argument("--first", type=int, default=15, help="seconds of the first figure")
     parser.add_argument("--warm-up", type=int, default=15, help="seconds between that and the turns")
     parser.add_argument("--seconds", type=int, default=2, help="of each turn")
@@ -181,6 +193,8 @@ def main() -> None:
     print(*table, sep="\n")
     with tempfile.TemporaryDirectory() as directory:
         java = [run.JAVA, "-Xmx1g", *shlex.split(options.client_options), "-cp", compile_loads(options.jar, kafka, directory)]
+        if options.packaged:
+            options.jar = as_packaged(options.jar, directory)
         for load in loads:
             for when, sides in measure(load, options, kafka, java).items():
                 table.append(line(load, when, sides))
