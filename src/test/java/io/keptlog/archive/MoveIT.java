@@ -18,7 +18,7 @@ import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.PastedCommands;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
-import io.keptlog.system.harness.UnpackedJar;
+import io.keptlog.system.harness.Tarball;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -43,7 +43,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Follows docs/moving.md as pasted, while the Java client sends, reads and works, and {@code keptlog work} runs. The node moves into a cluster, which then
+ * Follows docs/moving.md as pasted, with the tar.gz, while the Java client sends, reads and works, and {@code keptlog work} runs. The node moves into a cluster, which then
  * loses ZooKeeper and all bookies. With {@code -Dmove.gigabytes=10 -Dshell.seconds=3600}, the node has that much more, and the pause must end within a minute.
  */
 @Tag("long")
@@ -120,10 +120,9 @@ class MoveIT {
     }
 
     private void writeLauncher() throws IOException {
-        String program = String.join("' '", UnpackedJar.command(UnpackedJar.directory()));
         Path launcher = Files.writeString(
                 Files.createDirectories(directory.resolve("bin")).resolve("keptlog"),
-                "#!/bin/sh\nexec '" + ServerProcess.java() + "' -Xmx512m -XX:+UseSerialGC '" + program + "' \"$@\"\n");
+                "#!/bin/sh\nJAVA_OPTS=-Xmx512m exec '" + Tarball.launcher() + "' \"$@\"\n");
         Files.setPosixFilePermissions(launcher, PosixFilePermissions.fromString("rwx------"));
     }
 

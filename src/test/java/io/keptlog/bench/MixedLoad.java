@@ -108,7 +108,7 @@ final class MixedLoad implements AutoCloseable {
         });
     }
 
-    /** Claims of one job and of a hundred, which is the load that crashed a compiler. */
+    /** Claims of one job and of a hundred, which is the load that crashed a compiler, and those of the default settings. */
     private void jobs() {
         topic("jobs", 4, "persisted", "none");
         repeat("send", 200, round -> CompletableFuture.allOf(LongStream.range(0, 50)
@@ -121,7 +121,14 @@ final class MixedLoad implements AutoCloseable {
                         reader.poll(Duration.ofSeconds(5)).gaps())
                 .isEmpty());
         AtomicLong singles = count("single jobs");
-        watch(java.newWorker(STREAM, "jobs", "singles").concurrency(16).start(event -> singles.incrementAndGet()));
+        watch(java.newWorker(STREAM, "jobs", "singles")
+                .concurrency(16)
+                .maxMessages(1)
+                .start(event -> singles.incrementAndGet()));
+        AtomicLong prefetched = count("prefetched jobs");
+        watch(java.newWorker(STREAM, "jobs", "prefetching")
+                .concurrency(4)
+                .start(event -> prefetched.incrementAndGet()));
         AtomicLong batches = count("batches of jobs");
         watch(java.newWorker(STREAM, "jobs", "batches")
                 .concurrency(4)
