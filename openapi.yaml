@@ -2814,7 +2814,7 @@ paths:
           description: The events; the list may be empty.
           headers:
             Keptlog-Cursor:
-              description: "The cursor, if the reply has lines."
+              description: "The cursor, if the reply has lines or several full pages."
               schema:
                 type: string
         "400":

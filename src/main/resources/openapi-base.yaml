@@ -277,7 +277,7 @@ paths:
         "200":
           description: The events; the list may be empty.
           headers:
-            Keptlog-Cursor: {description: "The cursor, if the reply has lines.", schema: {type: string}}
+            Keptlog-Cursor: {description: "The cursor, if the reply has lines or several full pages.", schema: {type: string}}
           content:
             application/json: {schema: {$ref: "#/components/schemas/EventPage"}}
             application/vnd.keptlog.records: {schema: {type: string, format: binary, description: The binary form of docs/formats.md.}}

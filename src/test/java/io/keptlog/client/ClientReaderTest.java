@@ -6,13 +6,19 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Collections;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ClientReaderTest extends ClientFixture {
+    private static final int PAGES = 40;
+
     @Test
     void continuesBehindItsCursorThroughFailures() {
         store("a", "b", "c");
@@ -100,6 +106,57 @@ class ClientReaderTest extends ClientFixture {
         Reader.Page page = reader.poll(PATIENCE);
         assertThat(page.events()).isEmpty();
         assertThat(page.gaps()).containsExactly(new Gap(0, 2, 0, "purge"));
+    }
+
+    @Test
+    void aNetworkThatIsTooSlowForLongRepliesStillDeliversEverything() {
+        Reader reader = readerOfSinglePages();
+        FaultyProxy.Fault onlyShortReplies = (exchange, body) -> {
+            if (!exchange.getRequestHeaders().getFirst("Accept").contains("pages=16")) {
+                proxy.pass(exchange, body);
+            }
+        };
+        proxy.next("/events", Collections.nCopies(1_000, onlyShortReplies).toArray(FaultyProxy.Fault[]::new));
+        assertReadsInOrder(reader);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void asksAgainBeforeABodyHasArrivedButTrustsOnlyTheCursorInTheBody(boolean wrongHeader) {
+        Reader reader = readerOfSinglePages();
+        String early =
+                direct.newReader(stream, TOPIC).limit(1).build().poll(PATIENCE).cursor();
+        var overtaken = new AtomicBoolean();
+        proxy.next("/events", proxy::pass, proxy::pass, (exchange, body) -> {
+            var reply = proxy.forward(exchange, body);
+            String cursor = reply.headers().firstValue("Keptlog-Cursor").orElseThrow();
+            exchange.getResponseHeaders().add("Content-Type", Records.TYPE);
+            exchange.getResponseHeaders().add("Keptlog-Cursor", wrongHeader ? early : cursor);
+            exchange.sendResponseHeaders(200, reply.body().length);
+            exchange.getResponseBody().flush();
+            until(() -> proxy.count("/events") == 4);
+            overtaken.set(true);
+            exchange.getResponseBody().write(reply.body());
+        });
+        assertReadsInOrder(reader);
+        assertThat(overtaken).isTrue();
+        assertThat(proxy.requests.stream()
+                        .filter(request -> request.contains("/events"))
+                        .skip(2)
+                        .limit(2))
+                .as("the next request is no retry")
+                .doesNotHaveDuplicates();
+    }
+
+    private Reader readerOfSinglePages() {
+        store(IntStream.range(0, PAGES).mapToObj(i -> Message.text("e" + i)).toList());
+        return client.newReader(stream, TOPIC).limit(1).nanoClock(() -> 0).build();
+    }
+
+    private static void assertReadsInOrder(Reader reader) {
+        for (long offset = 0; offset < PAGES; offset++) {
+            assertThat(reader.poll(PATIENCE).events()).extracting(Event::offset).containsExactly(offset);
+        }
     }
 
     @Test

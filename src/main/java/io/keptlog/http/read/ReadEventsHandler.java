@@ -49,6 +49,9 @@ import org.springframework.web.HttpMediaTypeNotAcceptableException;
 @Component
 public class ReadEventsHandler {
     private static final String CURSOR = "Keptlog-Cursor";
+    /** With the cursor in a header, a reader that is behind can ask again while the body arrives. Proxies refuse long headers. */
+    private static final int EARLY_CURSOR_MAX_CHARS = 2 << 10;
+
     private static final int DEFAULT_LIMIT = 100;
     private static final Duration WAIT_MAX = Duration.ofSeconds(PollHandler.POLL_WAIT_MAX_SECONDS);
     /** Shorter pages fit into a packet or two anyway. */
@@ -124,6 +127,12 @@ public class ReadEventsHandler {
             List<EventPage> pages = events.readPages(wanted, maxPages, wait, userId, aroundWait);
             try {
                 response.setContentType(BinaryForm.TYPE);
+                EventPage last = pages.getLast();
+                if (pages.size() > 1
+                        && last.count() == wanted.limit()
+                        && last.cursor().length() <= EARLY_CURSOR_MAX_CHARS) {
+                    response.setHeader(CURSOR, last.cursor());
+                }
                 response.setContentLengthLong(RecordsWriter.lengthOf(pages, codecs));
                 records.writePages(pages, codecs, response.getOutputStream());
             } finally {

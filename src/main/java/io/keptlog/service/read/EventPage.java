@@ -40,7 +40,7 @@ public record EventPage(List<Part> parts, List<PartitionGap> gaps, String cursor
         return parts.isEmpty() && gaps.isEmpty();
     }
 
-    int count() {
+    public int count() {
         return parts.stream().mapToInt(part -> part.slice.count()).sum();
     }
 

@@ -40,7 +40,7 @@ public final class EventReadService {
     /** Also for all pages of one read together. */
     private static final long PAGE_MAX_BYTES = 16L << 20;
     /** A read that has this much begins no further page. */
-    private static final long NEXT_PAGES_BYTES = 2L << 20;
+    private static final long NEXT_PAGES_BYTES = 4L << 20;
     /** Nor does one that pins this much: it would take the partition's share of memory, and then wait for itself. */
     private static final long NEXT_PAGES_HEAP_BYTES = 1L << 20;
 

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -13,14 +14,20 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The pages behind a reader's position: the rest of the last reply, and one request on another thread. That request makes one attempt and does not wait
- * for events, so all of this can be dropped at any time, and a reader needs no closing. For the reader's thread.
+ * The pages behind a reader's position: two replies at most. While the application works on one, the next is fetched on another thread. If the
+ * application is faster and waits for a reply, the request after that one leaves as soon as the headers name its cursor.
+ *
+ * <p>Each request makes one attempt and does not wait for events, so all of this can be dropped at any time, and a reader needs no closing. For the
+ * reader's thread.
  */
 final class ReadAhead {
     /** An older page is read again, because its events may have been deleted since, or the permission to read them withdrawn. */
     private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(1);
     /** One reply has as many pages as the application handles in this time. */
     private static final long REPLY_NANOS = FRESH_NANOS / 4;
+
+    /** Nor does it have more than the network carries in this time, or a slow one would run into the timeout. */
+    private static final long TRANSFER_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private static final int PAGES_MAX = 64;
     private static final int PAGES_GROWTH = 4;
@@ -33,7 +40,9 @@ final class ReadAhead {
     private final LongSupplier nanoClock;
     private final Deque<Reply> pages = new ArrayDeque<>();
     private long arrivedNanos;
-    private @Nullable Future<Fetched> underWay;
+    private @Nullable Fetch underWay;
+    /** So many pages arrive in {@link #TRANSFER_NANOS}, judging by the last reply. */
+    private long pagesOfNetwork = PAGES_MAX;
 
     /** The pages that the application has finished since the last reply, and the time that it took for them. */
     private int handled;
@@ -45,6 +54,9 @@ final class ReadAhead {
     interface Requests {
         Request behind(String cursor, int pages);
     }
+
+    /** @param nextCursor from the headers, and empty if they have none. It is complete before the result is */
+    private record Fetch(String cursor, long begunNanos, CompletableFuture<String> nextCursor, Future<Fetched> result) {}
 
     private record Fetched(List<Reply> pages, @Nullable IOException failure, long arrivedNanos) {}
 
@@ -78,25 +90,35 @@ final class ReadAhead {
         if (!pages.isEmpty() && !isFresh(arrivedNanos)) {
             drop();
         }
-        Future<Fetched> begun = underWay;
+        Fetch begun = underWay;
         if (!pages.isEmpty() || begun == null) {
             return pages.poll();
         }
         underWay = null;
+        return await(begun);
+    }
+
+    private @Nullable Reply await(Fetch begun) throws IOException, InterruptedException {
+        Fetch early = null;
         Fetched fetched;
         try {
-            fetched = begun.get();
+            String nextCursor = begun.result().isDone() ? "" : begun.nextCursor().get();
+            if (!nextCursor.isEmpty() && keepsPace()) {
+                early = start(nextCursor);
+            }
+            fetched = begun.result().get();
         } catch (ExecutionException notAboutThisRequest) {
             // If the cause lasts, the reader's own attempt meets it.
             return null;
         }
+        pagesOfNetwork = fetched.pages().size() * TRANSFER_NANOS / Math.max(1, fetched.arrivedNanos() - begun.begunNanos());
         if (!isFresh(fetched.arrivedNanos())) {
             return null;
         }
         if (fetched.failure() != null) {
             throw fetched.failure();
         }
-        return fetched.pages().get(0).eventCount() == 0 ? null : begin(fetched.pages(), fetched.arrivedNanos());
+        return fetched.pages().get(0).eventCount() == 0 ? null : begin(fetched.pages(), fetched.arrivedNanos(), early);
     }
 
     private boolean isFresh(long sinceNanos) {
@@ -105,22 +127,27 @@ final class ReadAhead {
 
     /** How many pages the next reply should have. */
     int pagesWanted() {
-        long inTime = handled * REPLY_NANOS / Math.max(1, handlingNanos);
+        long inTime = Math.min(pagesOfNetwork, handled * REPLY_NANOS / Math.max(1, handlingNanos));
         return (int) Math.max(1, Math.min(inTime, Math.min(PAGES_MAX, PAGES_GROWTH * handled)));
     }
 
     /** Takes the pages that the reader has asked for itself, and returns the first. */
     Reply begin(List<Reply> reply) {
-        return begin(reply, nanoClock.getAsLong());
+        return begin(reply, nanoClock.getAsLong(), null);
     }
 
-    private Reply begin(List<Reply> reply, long nanos) {
+    /** An application that reads one page, or takes its time, would not use the next one. */
+    private boolean keepsPace() {
+        return handled > 0 && handlingNanos / handled < FRESH_NANOS;
+    }
+
+    private Reply begin(List<Reply> reply, long nanos, @Nullable Fetch early) {
         Reply last = reply.get(reply.size() - 1);
-        // An application that reads one page, or takes its time, would not use the next one.
-        boolean keepsPace = handled > 0 && handlingNanos / handled < FRESH_NANOS;
-        if (keepsPace && (last.eventCount() >= limit || last.lengthBytes() >= FULL_PAGE_BYTES)) {
-            Request request = requests.behind(last.cursor(), pagesWanted());
-            underWay = connection.inBackground(() -> fetch(request));
+        // No checksum covers a header, and the body may have come from another broker.
+        if (early != null && early.cursor().equals(last.cursor())) {
+            underWay = early;
+        } else if (keepsPace() && (last.eventCount() >= limit || last.lengthBytes() >= FULL_PAGE_BYTES)) {
+            underWay = start(last.cursor());
         }
         handled = 0;
         handlingNanos = 0;
@@ -129,12 +156,26 @@ final class ReadAhead {
         return pages.remove();
     }
 
-    private Fetched fetch(Request request) throws InterruptedException {
+    private Fetch start(String cursor) {
+        var nextCursor = new CompletableFuture<String>();
+        Request request = requests.behind(cursor, pagesWanted())
+                .withOnHead(head -> nextCursor.complete(String.join("", head.header("Keptlog-Cursor"))));
+        return new Fetch(cursor, nanoClock.getAsLong(), nextCursor, connection.inBackground(() -> fetch(request, nextCursor)));
+    }
+
+    private Fetched fetch(Request request, CompletableFuture<String> nextCursor) throws InterruptedException {
         try {
             return new Fetched(Reply.pagesOf(connection.send(request)), null, nanoClock.getAsLong());
         } catch (IOException e) {
             return new Fetched(List.of(), e, nanoClock.getAsLong());
+        } finally {
+            nextCursor.complete("");
         }
+    }
+
+    /** The next reply has one page, because the last one may have been too long for its timeout. */
+    void failed() {
+        pagesOfNetwork = 1;
     }
 
     void drop() {

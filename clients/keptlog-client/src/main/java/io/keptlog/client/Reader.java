@@ -76,7 +76,7 @@ public final class Reader {
     }
 
     private Page read(long endNanos) {
-        Page page = connection.call(isRetry -> attempt(endNanos));
+        Page page = connection.call(isRetry -> attempt(isRetry, endNanos));
         if (prefetches) {
             ahead.handedOut();
         }
@@ -87,8 +87,11 @@ public final class Reader {
         return page;
     }
 
-    private Page attempt(long endNanos) throws IOException, InterruptedException {
+    private Page attempt(boolean isRetry, long endNanos) throws IOException, InterruptedException {
         connection.requireOpen();
+        if (isRetry) {
+            ahead.failed();
+        }
         Reply reply = ahead.next();
         if (reply == null) {
             // Without a cursor, a lost reply would move the meaning of "now".

@@ -2,6 +2,7 @@
 package io.keptlog.client.internal;
 
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.http.HttpConnectTimeoutException;
 import java.net.http.HttpTimeoutException;
 import java.time.Duration;
@@ -25,6 +26,7 @@ final class ConnectionPool implements AutoCloseable {
 
     private final @Nullable SSLContext tls;
     private final long idleNanos;
+    private final NameLookups names;
     private final Set<Entry> all = new HashSet<>();
     /** The most recently used comes first, so that spare ones expire. */
     private final Deque<Entry> idle = new ArrayDeque<>();
@@ -45,6 +47,11 @@ final class ConnectionPool implements AutoCloseable {
 
     /** @param tls null for that of the Java runtime */
     ConnectionPool(@Nullable SSLContext tls, Duration idleTime) {
+        this(tls, idleTime, new NameLookups(InetAddress::getByName));
+    }
+
+    ConnectionPool(@Nullable SSLContext tls, Duration idleTime, NameLookups names) {
+        this.names = names;
         this.tls = tls;
         this.idleNanos = idleTime.toNanos();
     }
@@ -98,14 +105,15 @@ final class ConnectionPool implements AutoCloseable {
         boolean connected = false;
         try {
             entry = new Entry(new HttpConnection(server));
-            add(entry, System.nanoTime() + timeout.toNanos());
-            entry.connection.connect(tls);
+            long connectedByNanos = System.nanoTime() + timeout.toNanos();
+            add(entry, connectedByNanos);
+            entry.connection.connect(tls, names, connectedByNanos);
             closeAt(entry, deadlineNanos);
             connected = true;
             return entry;
         } catch (IOException e) {
             throwIfInterrupted();
-            if (entry != null && entry.overdue) {
+            if (entry != null && entry.overdue && !(e instanceof NameLookups.TimedOut)) {
                 throw new HttpConnectTimeoutException("connecting took longer than " + text(timeout));
             }
             throw NoReply.wasNotSent(e) ? e : new NoReply.NotConnected(named(e));

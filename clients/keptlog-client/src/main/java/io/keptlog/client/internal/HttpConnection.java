@@ -5,7 +5,6 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.lang.System.Logger.Level;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ProtocolException;
 import java.net.Socket;
@@ -73,14 +72,18 @@ final class HttpConnection {
         return server;
     }
 
-    /** @param tls null for that of the Java runtime */
-    void connect(@Nullable SSLContext tls) throws IOException {
+    /**
+     * @param tls null for that of the Java runtime
+     * @param deadlineNanos for resolving the name, which {@link #close} does not end
+     */
+    void connect(@Nullable SSLContext tls, NameLookups names, long deadlineNanos)
+            throws IOException, InterruptedException {
         InetSocketAddress proxy = server.proxy();
         channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
-        channel.connect(
-                proxy == null
-                        ? new InetSocketAddress(InetAddress.getByName(server.host()), server.port())
-                        : resolved(proxy));
+        InetSocketAddress peer = proxy != null ? proxy : InetSocketAddress.createUnresolved(server.host(), server.port());
+        channel.connect(peer.isUnresolved()
+                ? new InetSocketAddress(names.addressOf(peer.getHostString(), deadlineNanos), peer.getPort())
+                : peer);
         if (server.encrypted()) {
             if (proxy != null) {
                 tunnel();
@@ -90,12 +93,6 @@ final class HttpConnection {
             beforePath = proxy == null ? server.prefix() : "http://" + server.authority() + server.prefix();
             http.bind(channel.socket());
         }
-    }
-
-    private static InetSocketAddress resolved(InetSocketAddress address) throws IOException {
-        return address.isUnresolved()
-                ? new InetSocketAddress(InetAddress.getByName(address.getHostString()), address.getPort())
-                : address;
     }
 
     private void tunnel() throws IOException {
@@ -142,13 +139,13 @@ final class HttpConnection {
         } catch (IOException notWritten) {
             try {
                 // The server may have said why it has stopped reading.
-                return receive(head, false);
+                return receive(request, head, false);
             } catch (IOException notRead) {
                 notWritten.addSuppressed(notRead);
                 throw notWritten;
             }
         }
-        return receive(head, true);
+        return receive(request, head, true);
     }
 
     private void send(ClassicHttpRequest head, Body body) throws IOException {
@@ -174,7 +171,7 @@ final class HttpConnection {
         }
     }
 
-    private Answer receive(ClassicHttpRequest head, boolean wasSent) throws IOException {
+    private Answer receive(Request request, ClassicHttpRequest head, boolean wasSent) throws IOException {
         try {
             ClassicHttpResponse response = early;
             while (response == null) {
@@ -183,7 +180,7 @@ final class HttpConnection {
             if (MessageSupport.canResponseHaveBody(head.getMethod(), response)) {
                 http.receiveResponseEntity(response);
             }
-            Answer answer = HttpMessages.answer(response);
+            Answer answer = HttpMessages.answer(response, request.onHead());
             reusable = wasSent
                     && DefaultConnectionReuseStrategy.INSTANCE.keepAlive(head, response, HttpCoreContext.create());
             return answer;

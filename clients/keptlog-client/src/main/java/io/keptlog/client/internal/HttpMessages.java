@@ -11,6 +11,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.apache.hc.core5.http.ClassicHttpRequest;
 import org.apache.hc.core5.http.ClassicHttpResponse;
 import org.apache.hc.core5.http.Header;
@@ -81,12 +82,13 @@ final class HttpMessages {
     }
 
     /** Reads the whole body, if the response has one. */
-    static Answer answer(ClassicHttpResponse response) throws IOException {
+    static Answer answer(ClassicHttpResponse response, Consumer<Answer> onHead) throws IOException {
         Map<String, List<String>> headers = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
         for (Header header : response.getHeaders()) {
             headers.computeIfAbsent(header.getName(), name -> new ArrayList<>(1))
                     .add(header.getValue());
         }
+        onHead.accept(new Answer(response.getCode(), headers, new byte[0]));
         HttpEntity entity = response.getEntity();
         byte[] body = entity == null ? new byte[0] : read(entity.getContent(), entity.getContentLength());
         if (entity != null && body.length == 0 && entity.getContentLength() < 0 && !entity.isChunked()) {

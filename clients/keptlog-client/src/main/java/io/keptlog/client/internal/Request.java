@@ -7,6 +7,7 @@ import java.net.URLEncoder;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Map;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -15,8 +16,17 @@ import tools.jackson.databind.json.JsonMapper;
  *
  * @param path with its query, percent-encoded
  * @param timeout for the whole response of one server
+ * @param onHead sees each response before its body is read, and so without it
  */
-public record Request(String method, String path, Map<String, String> headers, Body body, Duration timeout) {
+public record Request(String method, String path, Map<String, String> headers, Body body, Duration timeout, Consumer<Answer> onHead) {
+    public Request(String method, String path, Map<String, String> headers, Body body, Duration timeout) {
+        this(method, path, headers, body, timeout, head -> {});
+    }
+
+    public Request withOnHead(Consumer<Answer> listener) {
+        return new Request(method, path, headers, body, timeout, listener);
+    }
+
     /** A request without a body. */
     public static Request of(String method, String path, Duration timeout) {
         return new Request(method, path, Map.of(), Body.NONE, timeout);
