@@ -54,12 +54,18 @@ class ClaimsConfiguration {
         };
     }
 
+    @Bean
+    BootId bootId() {
+        return BootId.read();
+    }
+
     @Bean(destroyMethod = "")
     ClaimKeeper claimKeeper(
             Catalog catalog,
             DurabilityStrategies strategies,
             ObjectProvider<GroupActions> actions,
             Optional<DataDirectory> data,
+            BootId boot,
             InstantSource clock,
             KeptlogProperties properties) {
         return new ClaimKeeper(new ClaimEnvironment(
@@ -68,7 +74,7 @@ class ClaimsConfiguration {
                 actions::getObject,
                 Now.of(clock),
                 ThreadLocalRandom::current,
-                data.isPresent() ? BootId.read() : null,
+                data.isPresent() ? boot.value() : null,
                 properties.heap().bytes(HeapBudget.Share.CLAIMS),
                 properties.writeTimeout()));
     }

@@ -26,6 +26,7 @@ class ClusterCompatibilityIT {
             CompatibilityTest.check(
                     set.resolve("cluster.answers"),
                     "--keptlog.cluster.metadata-uri=" + cluster.metadataUri(),
+                    CompatibilityTest.ANOTHER_BOOT,
                     client -> LocalCluster.awaitSyncedBookies(client, 2),
                     "/replication_factor is 2 instead of 1");
             assertThat(stored.catalogFormat()).isEqualTo(Format.JOBS.catalogVersion());

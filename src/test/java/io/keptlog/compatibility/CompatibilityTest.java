@@ -5,9 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.Keptlog;
 import io.keptlog.compatibility.Answers.Exchange;
+import io.keptlog.storage.file.BootId;
 import io.keptlog.system.harness.Client;
 import java.io.IOException;
 import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Clock;
@@ -15,8 +17,10 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
@@ -33,6 +37,8 @@ import org.springframework.context.support.GenericApplicationContext;
  */
 class CompatibilityTest {
     static final Path SETS = Path.of("src/test/resources/compatibility");
+    static final BootId ANOTHER_BOOT = new BootId("another");
+    private static final Pattern BOOT_ID = Pattern.compile("\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}");
 
     @TempDir
     Path directory;
@@ -50,14 +56,28 @@ class CompatibilityTest {
     @MethodSource("sets")
     void theDataDirectoryOfAStoppedServerOpensWithEverythingInIt(Path set) throws Exception {
         Archive.unpack(set.resolve("stopped.zip"), directory);
-        check(set.resolve("stopped.answers"), "--keptlog.data-dir=" + directory, client -> {});
+        check(set.resolve("stopped.answers"), "--keptlog.data-dir=" + directory, ANOTHER_BOOT, client -> {});
     }
 
     @ParameterizedTest
     @MethodSource("sets")
     void theDataDirectoryOfAKilledServerOpensWithEverythingInIt(Path set) throws Exception {
         Archive.unpack(set.resolve("killed.zip"), directory);
-        check(set.resolve("killed.answers"), "--keptlog.data-dir=" + directory, client -> {});
+        check(set.resolve("killed.answers"), "--keptlog.data-dir=" + directory, bootOfTheSet(), client -> {});
+    }
+
+    /** The old build answered without a restart of its machine. After one, groups rightly wait for claims that may have been forgotten. */
+    private BootId bootOfTheSet() throws IOException {
+        var ids = new HashSet<String>();
+        try (Stream<Path> journals = Files.walk(directory.resolve("offsets"))) {
+            for (Path journal : journals.filter(Files::isRegularFile).toList()) {
+                BOOT_ID.matcher(Files.readString(journal, StandardCharsets.ISO_8859_1))
+                        .results()
+                        .forEach(id -> ids.add(id.group()));
+            }
+        }
+        assertThat(ids).hasSizeLessThan(2);
+        return ids.stream().map(BootId::new).findAny().orElse(ANOTHER_BOOT);
     }
 
     /**
@@ -66,12 +86,15 @@ class CompatibilityTest {
      * @param awaitReady waits until the server can answer everything
      * @param improved ends of differences that are wanted
      */
-    static void check(Path file, String where, Consumer<Client> awaitReady, String... improved) throws IOException {
+    static void check(Path file, String where, BootId boot, Consumer<Client> awaitReady, String... improved)
+            throws IOException {
         Answers answers = Answers.read(file);
         Clock clock = Clock.offset(Clock.systemUTC(), Duration.between(Instant.now(), answers.time()));
         SpringApplication application = Keptlog.application();
         application.addInitializers(context -> ((GenericApplicationContext) context)
                 .registerBean("timeOfTheSet", InstantSource.class, () -> clock, bean -> bean.setPrimary(true)));
+        application.addInitializers(context -> ((GenericApplicationContext) context)
+                .registerBean("bootOfTheSet", BootId.class, () -> boot, bean -> bean.setPrimary(true)));
         try (ConfigurableApplicationContext server = application.run(
                 "--server.port=0", "--server.address=127.0.0.1", CompatibilitySetMaker.PATIENT, where)) {
             var address = URI.create("http://127.0.0.1:"

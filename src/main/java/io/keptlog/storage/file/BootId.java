@@ -6,19 +6,20 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import org.slf4j.LoggerFactory;
 
-/** Tells whether the machine has restarted: while the id is the same, the page cache has kept what a killed process wrote. */
-public final class BootId {
+/**
+ * Tells whether the machine has restarted: while the id is the same, the page cache has kept what a killed process wrote.
+ *
+ * @param value empty if the system does not say
+ */
+public record BootId(String value) {
     private static final Path LINUX = Path.of("/proc/sys/kernel/random/boot_id");
 
-    private BootId() {}
-
-    /** Empty if the system does not say. */
-    public static String read() {
+    public static BootId read() {
         try {
-            return Files.readString(LINUX).strip();
+            return new BootId(Files.readString(LINUX).strip());
         } catch (IOException e) {
             LoggerFactory.getLogger(BootId.class).debug("The machine has no boot id: {}", e.toString());
-            return "";
+            return new BootId("");
         }
     }
 }
