@@ -45,7 +45,28 @@ class BusyTopicTest {
     }
 
     @Test
-    void soItIsThroughABrokerThatDoesNotArchive() throws Exception {
+    void aSenderThatNeverRetriesIsSlowedDownButNotRefused() throws Exception {
+        try (var node = start(archive(), "--keptlog.data-dir=" + directory.resolve("data"))) {
+            Client client = client(node);
+            client.createStream("s");
+            client.createTopic("s", "quiet", 1, "persisted");
+            client.createTopic("s", "busy", 1, "replicated");
+            Await.until("the archive runs", PATIENCE, () -> sendArchived(client).status() == 201);
+            var random = new Random(1);
+            // The upload of one takes longer than a write may.
+            byte[] noise = new byte[2 << 20];
+            for (int i = 0; i < 4; i++) {
+                random.nextBytes(noise);
+                client.send("POST", Client.topic("s", "busy") + "/events", noise, "Content-Type", Client.BYTES)
+                        .expect(201);
+            }
+            assertThat(client.get(Client.topic("s", "busy")).number("/messages_count"))
+                    .isEqualTo(4);
+        }
+    }
+
+    @Test
+    void theBusyTopicAlsoWaitsAtABrokerThatDoesNotArchive() throws Exception {
         try (var cluster = new LocalCluster(directory, 2)) {
             String uri = "--keptlog.cluster.metadata-uri=" + cluster.metadataUri();
             try (var one = start(uri, "--keptlog.cluster.broker-name=one", archive());

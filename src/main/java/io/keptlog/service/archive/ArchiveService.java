@@ -47,23 +47,15 @@ public final class ArchiveService implements AppendGate {
         }
     }
 
-    /** Leaves the last quarter of the time for the append. */
+    /** Leaves half of the time for the append. A batch that finds no room by then goes in anyway, because its sender may never retry. */
     @Override
     public Archive.Admission admit(PartitionRef ref, int bodyBytes, Deadline write) {
         Archive archive = archive();
         Archive.Admission admission = archive == null
                 ? Archive.Admission.FREE
                 : archive.admit(
-                        ref,
-                        (long) FrameHeader.HEADER_BYTES + bodyBytes,
-                        Deadline.inNanos(write.remainingNanos() / 4 * 3));
-        if (admission == null) {
-            throw KeptlogException.retryable(
-                    ErrorCode.SERVER_BUSY,
-                    "This topic is written faster than the archive can copy it, which would make 'archived' writes time out. The batch was not stored; retry in 1 s.",
-                    1);
-        }
-        return admission;
+                        ref, (long) FrameHeader.HEADER_BYTES + bodyBytes, Deadline.inNanos(write.remainingNanos() / 2));
+        return admission == null ? Archive.Admission.FREE : admission;
     }
 
     /** Null without an archive. */

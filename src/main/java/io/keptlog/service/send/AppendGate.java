@@ -7,6 +7,5 @@ import io.keptlog.storage.Archive;
 
 /** Holds back the batches of a topic that is written faster than the archive can copy it. Thread-safe. */
 public interface AppendGate {
-    /** @throws io.keptlog.domain.KeptlogException SERVER_BUSY: the batch must not be appended */
     Archive.Admission admit(PartitionRef ref, int bodyBytes, Deadline write);
 }
