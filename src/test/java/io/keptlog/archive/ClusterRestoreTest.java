@@ -50,6 +50,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
@@ -303,6 +304,75 @@ class ClusterRestoreTest {
                 .isTrue();
         machine.append(0, 1);
         assertThatThrownBy(machine::commit).isInstanceOf(RefusedException.class);
+    }
+
+    @Test
+    void aPartitionWhoseMessagesAllExpireUnderTheStandbyIsTakenOver() throws IOException {
+        PartitionLog emptied = machine.create();
+        emptied.append(TestBatches.batch(5, 10), soon());
+        machine.commit();
+        try (Standby standby = standby()) {
+            standby.catchUp();
+            emptied.sealActive(soon());
+            deleteBefore(2, 5, Gap.Reason.RETENTION);
+            machine.commit();
+            standby.catchUp();
+        }
+        Machine.Contents last = machine.commit();
+
+        restore(writer(QuorumPolicy.DEFAULT), TAKE_OVER);
+
+        BookKeeperStore broker = broker();
+        assertThat(contents(broker)).isEqualTo(last);
+        PartitionLog log = broker.logs().find(emptied.spec().ref());
+        assertThat(log.append(TestBatches.batch(1, 1), soon()).baseOffset()).isEqualTo(5);
+        assertThat(gaps(log)).containsExactly(new Gap(0, 5, Gap.Reason.RETENTION));
+    }
+
+    @Test
+    void anyOrderOfAppendsDeletionsAndRestartsOfTheStandbyLeavesLogsThatABrokerCanTrim() throws IOException {
+        var random = new Random(Long.getLong("restore.seed", 1));
+        int topics = 24;
+        IntStream.range(2, topics).forEach(topic -> machine.create());
+        for (int start = 0; start < 2; start++) {
+            try (Standby standby = standby()) {
+                for (int round = 0; round < 3; round++) {
+                    IntStream.range(0, topics).forEach(topic -> appendOrDelete(topic, random));
+                    machine.commit();
+                    standby.catchUp();
+                }
+            }
+        }
+        IntStream.range(0, topics).forEach(topic -> appendOrDelete(topic, random));
+        Machine.Contents last = machine.commit();
+
+        restore(writer(QuorumPolicy.DEFAULT), TAKE_OVER);
+
+        BookKeeperStore broker = broker();
+        assertThat(contents(broker)).isEqualTo(last);
+        for (int topic = 0; topic < topics; topic++) {
+            PartitionLog log = broker.logs().find(new PartitionRef(0, topic, 0));
+            long first = machine.log(topic).status().firstOffset();
+            for (var segment : log.sealedSegments()) {
+                log.deleteSegments(segment.endOffset(), Gap.Reason.RETENTION);
+                assertThat(log.status().firstOffset()).isEqualTo(Math.max(first, segment.endOffset()));
+            }
+            assertThat(log.append(TestBatches.batch(1, 1), soon()).baseOffset())
+                    .isEqualTo(machine.log(topic).status().endOffset());
+        }
+    }
+
+    private void appendOrDelete(int topic, Random random) {
+        PartitionLog log = machine.log(topic);
+        for (int steps = random.nextInt(4); steps > 0; steps--) {
+            if (random.nextBoolean()) {
+                machine.append(topic, random.nextBoolean() ? 1 : 8);
+            } else {
+                log.sealActive(soon());
+                StoreNode.persist(log);
+                log.deleteSegments(log.status().endOffset() - random.nextInt(2), Gap.Reason.RETENTION);
+            }
+        }
     }
 
     @Test

@@ -233,13 +233,15 @@ public final class LedgerLog extends OwnedLog {
 
     @Override
     public synchronized List<SealedSegment> deleteSegments(long endOffset, Gap.Reason reason) {
+        // An unfinished trim may have let go of more ledgers, which the library deletes along with these.
+        long upTo = Math.max(endOffset, firstOffset());
         List<SealedSegment> deleted = sealedSegments().stream()
-                .filter(s -> s.endOffset() <= endOffset)
+                .filter(s -> s.endOffset() <= upTo)
                 .toList();
         if (deleted.isEmpty()) {
             return deleted;
         }
-        long newFirst = deleted.getLast().endOffset();
+        long newFirst = Math.max(deleted.getLast().endOffset(), firstOffset());
         producers.requireSnapshotUpTo(newFirst, appender);
         var deadline = Deadline.inMillis(Limits.LEDGER_OPEN_MAX_MILLIS);
         Place last = reader.find(newFirst - 1, deadline);

@@ -176,7 +176,7 @@ final class ManagedLedgers {
 
     /**
      * Deletes the ledgers that hold nothing after an entry. The library deletes what its retention settings and the slowest durable cursor both let go.
-     * The settings keep everything except during a trim, and the cursor moves only here, so nothing else is ever deleted.
+     * The settings keep everything except during a trim, and the cursor passes entries only here, so nothing else is ever deleted.
      *
      * @param properties are stored first, because the entries that say where the log ends may be deleted as well
      */
@@ -186,7 +186,14 @@ final class ManagedLedgers {
         ManagedCursor cursor = deadline.get(call(
                 OpenCursorCallback.class, c -> ledger.asyncOpenCursor(TRIM_CURSOR, InitialPosition.Earliest, c, null)));
         Position through = PositionFactory.create(last.ledgerId(), last.entryId());
-        deadline.get(call(MarkDeleteCallback.class, c -> cursor.asyncMarkDelete(through, c, null)));
+        try {
+            deadline.get(call(MarkDeleteCallback.class, c -> cursor.asyncMarkDelete(through, c, null)));
+        } catch (ExecutionException e) {
+            // An earlier trim was not finished. The library moves a cursor from the end of a ledger to the start of the next, and never back.
+            if (cursor.getMarkDeletedPosition().compareTo(through) <= 0) {
+                throw e;
+            }
+        }
         ManagedLedgerConfig config = ledger.getConfig();
         try {
             retain(config, 0);
