@@ -11,6 +11,8 @@
   <!-- They warn at each start and end of a restore into a cluster, of nothing that is wrong. -->
   <logger name="org.apache.bookkeeper.client.BookKeeper" level="error"/>
   <logger name="org.apache.bookkeeper.client.RackawareEnsemblePlacementPolicyImpl" level="error"/>
+  <!-- It can take the end of a command for an expired session. A restore that really loses its session says so itself. -->
+  <logger name="org.apache.pulsar.metadata.impl.ZKSessionWatcher" level="off"/>
   <root level="warn">
     <appender-ref ref="stderr"/>
   </root>
