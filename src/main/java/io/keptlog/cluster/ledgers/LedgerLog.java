@@ -235,9 +235,8 @@ public final class LedgerLog extends OwnedLog {
     public synchronized List<SealedSegment> deleteSegments(long endOffset, Gap.Reason reason) {
         // An unfinished trim may have let go of more ledgers, which the library deletes along with these.
         long upTo = Math.max(endOffset, firstOffset());
-        List<SealedSegment> deleted = sealedSegments().stream()
-                .filter(s -> s.endOffset() <= upTo)
-                .toList();
+        List<SealedSegment> deleted =
+                sealedSegments().stream().filter(s -> s.endOffset() <= upTo).toList();
         if (deleted.isEmpty()) {
             return deleted;
         }

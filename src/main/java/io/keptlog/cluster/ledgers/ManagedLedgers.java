@@ -189,7 +189,8 @@ final class ManagedLedgers {
         try {
             deadline.get(call(MarkDeleteCallback.class, c -> cursor.asyncMarkDelete(through, c, null)));
         } catch (ExecutionException e) {
-            // An earlier trim was not finished. The library moves a cursor from the end of a ledger to the start of the next, and never back.
+            // An earlier trim was not finished. The library moves a cursor from the end of a ledger to the start of the
+            // next, and never back.
             if (cursor.getMarkDeletedPosition().compareTo(through) <= 0) {
                 throw e;
             }

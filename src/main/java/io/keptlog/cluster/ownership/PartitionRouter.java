@@ -19,6 +19,8 @@ import org.jspecify.annotations.Nullable;
 public final class PartitionRouter {
     private static final int FIRST_RETRY_MILLIS = 12;
     private static final int RETRY_MAX_MILLIS = 200;
+    /** With less time, a retry would only time out. That would hide the real reason, and leave the outcome of a write unknown. */
+    private static final Duration ATTEMPT_MIN = Duration.ofMillis(25);
 
     private final Brokers brokers;
     private final PartitionOwnership ownership;
@@ -106,6 +108,9 @@ public final class PartitionRouter {
                 }
                 forgetOtherOwner(PartitionStorage.name(spec));
                 pause(retryMillis, deadline, e);
+                if (deadline.remainingNanos() < ATTEMPT_MIN.toNanos()) {
+                    throw e;
+                }
             }
         }
     }

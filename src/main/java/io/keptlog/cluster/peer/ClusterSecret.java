@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.peer;
 
+import com.google.common.util.concurrent.RateLimiter;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
@@ -16,6 +17,8 @@ import java.time.InstantSource;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Proves with each request between brokers that its sender knows the cluster's secret, without sending it: the time, and its HMAC-SHA256. Without TLS, somebody
@@ -24,7 +27,9 @@ import org.jspecify.annotations.Nullable;
 public final class ClusterSecret {
     static final Metadata.Key<byte[]> PROOF = Metadata.Key.of("keptlog-proof-bin", Metadata.BINARY_BYTE_MARSHALLER);
     private static final int TIME_BYTES = Long.BYTES;
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterSecret.class);
 
+    private final RateLimiter warnings = RateLimiter.create(1.0 / 60);
     private final SecretKeySpec key;
     private final InstantSource clock;
     private volatile @Nullable ByteBuffer latest;
@@ -65,8 +70,19 @@ public final class ClusterSecret {
             return false;
         }
         long second = ByteBuffer.wrap(given).getLong();
-        return Math.abs(clock.instant().getEpochSecond() - second) <= Limits.CLOCKS_APART_MAX_SECONDS
-                && MessageDigest.isEqual(given, proof(second));
+        if (!MessageDigest.isEqual(given, proof(second))) {
+            return false;
+        }
+        long aheadSeconds = second - clock.instant().getEpochSecond();
+        boolean recent = Math.abs(aheadSeconds) <= Limits.CLOCKS_APART_MAX_SECONDS;
+        if (!recent && warnings.tryAcquire()) {
+            LOG.warn(
+                    "The requests of another broker are refused, because its clock is {} s {} this one. Set the clocks; they may be {} s apart.",
+                    Math.abs(aheadSeconds),
+                    aheadSeconds > 0 ? "ahead of" : "behind",
+                    Limits.CLOCKS_APART_MAX_SECONDS);
+        }
+        return recent;
     }
 
     /** Adds the proof to each request. */

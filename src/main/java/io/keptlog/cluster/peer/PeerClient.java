@@ -35,6 +35,7 @@ import io.keptlog.domain.Durability.Evidence;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.HostPort;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.message.MessageBatch;
@@ -172,7 +173,8 @@ public final class PeerClient implements AutoCloseable {
         return switch (code) {
             case DEADLINE_EXCEEDED -> "it took too long";
             case UNAVAILABLE, CANCELLED -> "the connection failed";
-            case UNAUTHENTICATED -> "it does not accept this broker's secret";
+            case UNAUTHENTICATED -> "it does not accept this broker's secret, or their clocks are more than "
+                    + Limits.CLOCKS_APART_MAX_SECONDS + " s apart";
             case UNIMPLEMENTED -> "its version does not know this request";
             default -> "gRPC status " + code;
         };

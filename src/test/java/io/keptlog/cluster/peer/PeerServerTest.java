@@ -182,6 +182,16 @@ class PeerServerTest {
     }
 
     @Test
+    void aBrokerWithAWrongClockIsToldSo() {
+        start();
+        var ahead = new ClusterSecret(new byte[32], InstantSource.offset(InstantSource.system(), Duration.ofHours(2)));
+        try (var broker = new PeerClient(ahead, InsecureChannelCredentials.create())) {
+            assertThatThrownBy(() -> deleteSegments(broker, PATIENT_MILLIS))
+                    .hasMessageContaining("clocks are more than 300 s apart");
+        }
+    }
+
+    @Test
     void withTlsBothSidesMustHaveATrustedCertificate(@TempDir Path directory) throws Exception {
         KeyManager[] keys = keyManagers(directory, "broker");
         TrustManager[] trusted = trustManagers(directory, "broker");
