@@ -21,7 +21,7 @@ class PartitionRouterTest {
         PartitionSpec partition = mock();
         when(partition.ref()).thenReturn(new PartitionRef(0, 0, 0));
         PartitionOwnership ownership = mock();
-        when(ownership.owns(any())).thenReturn(true);
+        when(ownership.owns(any(String.class))).thenReturn(true);
         when(ownership.exists(partition)).thenReturn(true);
         when(ownership.current(any(KeptlogException.class))).then(call -> call.getArgument(0));
         KeptlogException refusal = ClusterErrors.notPrimary("The real reason.");
