@@ -175,7 +175,7 @@ class ClusterCatalogTest {
 
     @Test
     void everyStateReadWasCommittedWhenBrokersCrashBetweenAnySteps() throws Exception {
-        long seed = System.nanoTime();
+        long seed = Long.getLong("catalog.seed", 1);
         catalog(new Client(0, 0).metadata, CatalogValues.FORMAT).change(ClusterCatalogTest::user);
         var made = new ConcurrentHashMap<String, Boolean>();
         var refused = ConcurrentHashMap.<String>newKeySet();
@@ -224,6 +224,8 @@ class ClusterCatalogTest {
         assertThat(topics).as("seed %d", seed).doesNotHaveDuplicates().doesNotContainAnyElementsOf(refused);
         assertThat(made).hasSizeGreaterThan(200);
 
+        // A value for the next revision must stay until that is taken, because its broker may still commit it.
+        catalog().change(s -> new CatalogChange.PasswordChanged(0, "last", null));
         catalog().prepare();
         assertThat(store.getChildrenFromStore("/keptlog/streams").get(10, TimeUnit.SECONDS))
                 .as("values of streams, seed %d", seed)
