@@ -54,7 +54,7 @@ class BusyTopicTest {
             Await.until("the archive runs", PATIENCE, () -> sendArchived(client).status() == 201);
             var random = new Random(1);
             // The upload of one takes longer than a write may.
-            byte[] noise = new byte[2 << 20];
+            byte[] noise = new byte[1_900_000];
             for (int i = 0; i < 4; i++) {
                 random.nextBytes(noise);
                 client.send("POST", Client.topic("s", "busy") + "/events", noise, "Content-Type", Client.BYTES)
