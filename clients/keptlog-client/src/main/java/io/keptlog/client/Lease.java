@@ -38,6 +38,7 @@ final class Lease implements AutoCloseable {
     private final Deque<Call> calls = new ArrayDeque<>();
     /** Due no later than the oldest call's deadline. A timer for each call would take longer than a short job. */
     private @Nullable Future<?> timeout;
+
     private @Nullable Future<?> extension;
     private Runnable onClose = () -> {};
     private State state = State.HELD;

@@ -56,7 +56,8 @@ final class ReadAhead {
     }
 
     /** @param nextCursor from the headers, and empty if they have none. It is complete before the result is */
-    private record Fetch(String cursor, long begunNanos, CompletableFuture<String> nextCursor, Future<Fetched> result) {}
+    private record Fetch(
+            String cursor, long begunNanos, CompletableFuture<String> nextCursor, Future<Fetched> result) {}
 
     private record Fetched(List<Reply> pages, @Nullable IOException failure, long arrivedNanos) {}
 
@@ -102,7 +103,8 @@ final class ReadAhead {
         Fetch early = null;
         Fetched fetched;
         try {
-            String nextCursor = begun.result().isDone() ? "" : begun.nextCursor().get();
+            String nextCursor =
+                    begun.result().isDone() ? "" : begun.nextCursor().get();
             if (!nextCursor.isEmpty() && keepsPace()) {
                 early = start(nextCursor);
             }
@@ -111,7 +113,8 @@ final class ReadAhead {
             // If the cause lasts, the reader's own attempt meets it.
             return null;
         }
-        pagesOfNetwork = fetched.pages().size() * TRANSFER_NANOS / Math.max(1, fetched.arrivedNanos() - begun.begunNanos());
+        pagesOfNetwork =
+                fetched.pages().size() * TRANSFER_NANOS / Math.max(1, fetched.arrivedNanos() - begun.begunNanos());
         if (!isFresh(fetched.arrivedNanos())) {
             return null;
         }
@@ -160,7 +163,8 @@ final class ReadAhead {
         var nextCursor = new CompletableFuture<String>();
         Request request = requests.behind(cursor, pagesWanted())
                 .withOnHead(head -> nextCursor.complete(String.join("", head.header("Keptlog-Cursor"))));
-        return new Fetch(cursor, nanoClock.getAsLong(), nextCursor, connection.inBackground(() -> fetch(request, nextCursor)));
+        return new Fetch(
+                cursor, nanoClock.getAsLong(), nextCursor, connection.inBackground(() -> fetch(request, nextCursor)));
     }
 
     private Fetched fetch(Request request, CompletableFuture<String> nextCursor) throws InterruptedException {

@@ -80,10 +80,12 @@ final class HttpConnection {
             throws IOException, InterruptedException {
         InetSocketAddress proxy = server.proxy();
         channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
-        InetSocketAddress peer = proxy != null ? proxy : InetSocketAddress.createUnresolved(server.host(), server.port());
-        channel.connect(peer.isUnresolved()
-                ? new InetSocketAddress(names.addressOf(peer.getHostString(), deadlineNanos), peer.getPort())
-                : peer);
+        InetSocketAddress peer =
+                proxy != null ? proxy : InetSocketAddress.createUnresolved(server.host(), server.port());
+        channel.connect(
+                peer.isUnresolved()
+                        ? new InetSocketAddress(names.addressOf(peer.getHostString(), deadlineNanos), peer.getPort())
+                        : peer);
         if (server.encrypted()) {
             if (proxy != null) {
                 tunnel();

@@ -18,7 +18,8 @@ import tools.jackson.databind.json.JsonMapper;
  * @param timeout for the whole response of one server
  * @param onHead sees each response before its body is read, and so without it
  */
-public record Request(String method, String path, Map<String, String> headers, Body body, Duration timeout, Consumer<Answer> onHead) {
+public record Request(
+        String method, String path, Map<String, String> headers, Body body, Duration timeout, Consumer<Answer> onHead) {
     public Request(String method, String path, Map<String, String> headers, Body body, Duration timeout) {
         this(method, path, headers, body, timeout, head -> {});
     }
