@@ -147,6 +147,8 @@ configs:
       # Synced before the answer (the default), without waiting for a group when nothing else is there.
       journalSyncData=true
       journalFlushWhenQueueEmpty=true
+      # By default, a bookie makes a system call for every 512 bytes that it reads.
+      readBufferSizeBytes=32768
       # By default, a bookie that has lost its ZooKeeper session waits 10 s before it registers again.
       zkRetryBackoffStartMs=100
       zkRetryBackoffMaxMs=1000

@@ -133,6 +133,7 @@ data:
     ledgerDirectories=/ledgers/bookie
     journalSyncData=true
     journalFlushWhenQueueEmpty=true
+    readBufferSizeBytes=32768
     zkRetryBackoffStartMs=100
     zkRetryBackoffMaxMs=1000
     httpServerEnabled=true

@@ -44,7 +44,7 @@ public interface ArchivedCluster {
     List<OffsetChanges> offsets(Collection<OffsetsKnown> partitions, Deadline deadline);
 
     /**
-     * Reads about a mebibyte of frames, beginning with the one that has the first offset or follows it.
+     * Reads up to a few mebibytes of frames, beginning with the one that has the first offset or follows it.
      *
      * @param endOffset exclusive; the partition has had messages up to there
      * @return none if the first offset is deleted

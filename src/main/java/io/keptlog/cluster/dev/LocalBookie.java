@@ -84,6 +84,8 @@ public final class LocalBookie implements AutoCloseable {
         conf.setEntryLogSizeLimit(64L << 20);
         conf.setSkipListSizeLimit(8 << 20);
         conf.setWriteBufferBytes(256 << 10);
+        // By default, it makes a system call for every 512 bytes of an entry.
+        conf.setReadBufferBytes(32 << 10);
         conf.setNumAddWorkerThreads(1);
         conf.setNumReadWorkerThreads(2);
         conf.setNumHighPriorityWorkerThreads(1);

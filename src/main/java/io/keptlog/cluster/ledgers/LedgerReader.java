@@ -35,6 +35,8 @@ import org.jspecify.annotations.Nullable;
 final class LedgerReader implements AutoCloseable {
     private static final int ENTRIES_PER_READ_MAX = 256;
     private static final int REPLAY_READ_BYTES = 4 << 20;
+    /** A smaller frame counts as this much, because each takes a request to a bookie and several objects. */
+    private static final int FRAME_COST_MIN_BYTES = 2 << 10;
 
     private final Supplier<NavigableMap<Long, Long>> entries;
     private final FrameChain openedAt;
@@ -223,13 +225,14 @@ final class LedgerReader implements AutoCloseable {
         }
     }
 
-    /** Whole frames, beginning with the one that holds the offset, until they have so many bytes. */
+    /** Whole frames, beginning with the one that holds the offset, until they count as so many bytes. */
     List<StoredFrame> frames(long fromOffset, long endOffset, long bytes, Deadline deadline) {
         var found = new ArrayList<StoredFrame>();
         var left = new AtomicLong(bytes);
         ToLongFunction<StoredFrame> take = frame -> {
             found.add(frame);
-            return Math.max(0, Math.ceilDiv(left.addAndGet(-frame.lengthBytes()), frame.lengthBytes()));
+            int cost = Math.max(FRAME_COST_MIN_BYTES, frame.lengthBytes());
+            return Math.max(0, Math.ceilDiv(left.addAndGet(-cost), cost));
         };
         for (long next = fromOffset;
                 next < endOffset && left.get() > 0;

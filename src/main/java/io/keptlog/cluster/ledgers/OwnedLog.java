@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
 public abstract class OwnedLog implements PartitionLog, LedgerSyncTarget, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(OwnedLog.class);
 
-    private static final int FRAMES_BYTES = 1 << 20;
+    private static final int FRAMES_BYTES = 4 << 20;
 
     final LedgerReader reader;
     private final PartitionSpec spec;
