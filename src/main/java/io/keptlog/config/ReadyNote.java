@@ -3,6 +3,7 @@ package io.keptlog.config;
 
 import io.keptlog.domain.DiskProbeResult;
 import io.keptlog.domain.HostPort;
+import io.keptlog.domain.KeptlogException;
 import io.keptlog.service.status.DiskProbeCache;
 import io.keptlog.service.status.RecoveryService;
 import java.net.InetAddress;
@@ -51,15 +52,24 @@ final class ReadyNote implements ApplicationListener<ApplicationReadyEvent> {
         LOG.info(
                 "Log in with an existing user. Lost the password? Stop the server and run: keptlog reset-password NAME");
         CrashReports.mention();
-        int open = recovery.openReports().size();
-        if (open > 0) {
-            LOG.warn("Some recovery reports need your attention: open={}. See GET /recovery.", open);
-        }
+        logOpenReports();
         if (!encrypted && !isLoopback(address)) {
             LOG.warn(
                     "Listening on {} without TLS: anyone on the network path can read passwords, tokens and messages."
                             + " See TLS in docs/operating.md.",
                     address);
+        }
+    }
+
+    /** A broker reads them from ZooKeeper, and an exception here would end it. */
+    private void logOpenReports() {
+        try {
+            int open = recovery.openReports().size();
+            if (open > 0) {
+                LOG.warn("Some recovery reports need your attention: open={}. See GET /recovery.", open);
+            }
+        } catch (KeptlogException e) {
+            LOG.warn("Recovery reports could not be checked; see GET /recovery. {}", e.reason());
         }
     }
 

@@ -270,7 +270,8 @@ final class Adversary {
             for (String name : cluster.names("")) {
                 if (claimDead(name)) {
                     try {
-                        System.out.println(name + " has ended by itself");
+                        System.out.println(name + " has ended by itself; its log ends with\n"
+                                + cluster.part(name).lastLines());
                         cluster.part(name).start();
                         cluster.part(name).awaitReady(BACK_SECONDS);
                     } finally {
