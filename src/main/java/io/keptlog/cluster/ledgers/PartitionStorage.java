@@ -459,6 +459,11 @@ public final class PartitionStorage {
 
     /** Fences a ledger and returns how many entries it has. */
     private long recover(long ledgerId, Deadline deadline) {
+        // The library deletes an empty ledger at once, but lists it until it can create the next one.
+        // The loss of one with messages is found by newestLedger.
+        if (client.find(ledgerId, deadline) == null) {
+            return 0;
+        }
         ReadHandle handle = ClusterErrors.await(
                 client.openLedger(ledgerId, true), deadline, "Ledger " + ledgerId + " cannot be recovered");
         var ignored = handle.closeAsync();

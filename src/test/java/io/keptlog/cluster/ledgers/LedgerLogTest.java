@@ -169,6 +169,30 @@ class LedgerLogTest {
     }
 
     @Test
+    void withTooFewBookiesAMissingLedgerStopsReadsOnlyIfItHadMessages() throws Exception {
+        PartitionSpec spec = LedgerFixture.newSpec(Durability.PERSISTED);
+        var tooWide = new QuorumPolicy(9, 2, 2);
+        long written;
+        long empty;
+        try (LedgerLog log = broker.create(spec, POLICY)) {
+            append(log, "kept");
+            written = log.openLedger();
+        }
+        try (LedgerLog log = broker.reopen(spec, POLICY)) {
+            empty = log.openLedger();
+        }
+
+        // As the library does when a ledger's first write fails.
+        soon().get(broker.client.deleteLedger(empty));
+        broker.assertReadOnly(spec, tooWide, "needs 9 bookies", List.of("kept"));
+
+        soon().get(broker.client.deleteLedger(written));
+        assertThatThrownBy(() -> broker.storage.openLog(spec, tooWide))
+                .isInstanceOfSatisfying(
+                        KeptlogException.class, e -> assertThat(e.code()).isEqualTo(ErrorCode.PARTITION_DAMAGED));
+    }
+
+    @Test
     void aNewPolicyTakesEffectWithTheNextLedger() {
         PartitionSpec spec = LedgerFixture.newSpec(Durability.PERSISTED);
         var wider = new QuorumPolicy(3, 2, 1);
