@@ -304,9 +304,48 @@ class TransportTest {
         }
     }
 
+    /** The server answers the first request of each connection, and ends the connection in this way when the second one arrives. */
     @ParameterizedTest
-    @ValueSource(strings = {"GET", "POST"})
-    void neverRepeatsARequest(String method) throws Exception {
+    @ValueSource(strings = {"close", "reset", "408", "close with TLS"})
+    void repeatsAGetOnANewConnectionIfTheServerHasJustClosedTheOldOne(String how) throws Exception {
+        Transport transport = to(
+                serve(how.endsWith("TLS") ? "https" : "http", socket -> {
+                    request(socket);
+                    write(socket, OK);
+                    request(socket);
+                    socket.setSoLinger(how.equals("reset"), 0);
+                    if (how.equals("408")) {
+                        write(socket, "HTTP/1.1 408 \r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
+                    }
+                }),
+                trust);
+        transport.send(post());
+        assertThat(transport.send(Request.of("GET", "/", LONG)).status()).isEqualTo(200);
+        assertThat(accepted).hasValue(2);
+    }
+
+    @Test
+    void repeatsAGetOnlyOnceAndNotAfterItsResponseHasBegun() throws Exception {
+        var replies = new ConcurrentLinkedQueue<>(List.of(OK, "", "", OK, OK.replace("ok", "o")));
+        Transport transport = to(
+                serve("http", socket -> {
+                    for (String reply = OK; reply.equals(OK); write(socket, reply)) {
+                        request(socket);
+                        reply = replies.remove();
+                    }
+                }),
+                null);
+        for (int requests : List.of(3, 5)) {
+            transport.send(post());
+            assertThatThrownBy(() -> transport.send(Request.of("GET", "/", LONG)))
+                    .hasMessageContaining("the connection was closed");
+            assertThat(heads).hasSize(requests);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"POST", "PUT", "DELETE"})
+    void neverRepeatsAWrite(String method) throws Exception {
         Transport transport = to(
                 serve("http", socket -> {
                     request(socket);

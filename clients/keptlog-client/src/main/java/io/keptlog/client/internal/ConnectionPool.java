@@ -13,6 +13,7 @@ import java.util.Iterator;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
+import org.apache.hc.core5.http.HttpStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,7 +57,10 @@ final class ConnectionPool implements AutoCloseable {
         this.idleNanos = idleTime.toNanos();
     }
 
-    /** Sends the request once. Its timeout covers everything from the connect to the last byte of the response. */
+    /**
+     * Sends the request. Its timeout covers everything from the connect to the last byte of the response. The server may close an idle
+     * connection just as the request leaves; a safe request is then sent once more, on a new connection.
+     */
     Answer exchange(Endpoint server, Request request, @Nullable String authorization)
             throws IOException, InterruptedException {
         if (Thread.interrupted()) {
@@ -64,10 +68,26 @@ final class ConnectionPool implements AutoCloseable {
         }
         Duration timeout = shorter(request.timeout(), TIMEOUT_MAX);
         long deadlineNanos = System.nanoTime() + timeout.toNanos();
-        Entry entry = reuse(server, deadlineNanos);
-        if (entry == null) {
-            entry = connect(server, shorter(timeout, CONNECT_TIMEOUT), deadlineNanos);
+        Entry reused = reuse(server, deadlineNanos);
+        if (reused != null) {
+            try {
+                Answer answer = exchange(reused, request, authorization, timeout);
+                // Some proxies send a 408 before they close an idle connection.
+                if (!request.isSafe() || answer.status() != HttpStatus.SC_REQUEST_TIMEOUT) {
+                    return answer;
+                }
+            } catch (IOException e) {
+                if (!request.isSafe() || reused.overdue || reused.connection.hasResponse()) {
+                    throw e;
+                }
+            }
         }
+        Duration left = reused == null ? timeout : Duration.ofNanos(Math.max(0, deadlineNanos - System.nanoTime()));
+        return exchange(connect(server, shorter(left, CONNECT_TIMEOUT), deadlineNanos), request, authorization, timeout);
+    }
+
+    private Answer exchange(Entry entry, Request request, @Nullable String authorization, Duration timeout)
+            throws IOException, InterruptedException {
         try {
             return entry.connection.exchange(request, authorization);
         } catch (IOException e) {

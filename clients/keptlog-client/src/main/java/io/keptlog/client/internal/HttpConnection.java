@@ -61,6 +61,7 @@ final class HttpConnection {
 
     private String beforePath;
     private boolean reusable;
+    private boolean hasResponse;
 
     HttpConnection(Endpoint server) throws IOException {
         this.server = server;
@@ -135,6 +136,7 @@ final class HttpConnection {
 
     Answer exchange(Request request, @Nullable String authorization) throws IOException {
         reusable = false;
+        hasResponse = false;
         ClassicHttpRequest head = HttpMessages.head(request, beforePath, server.authority(), authorization);
         try {
             send(head, request.body());
@@ -179,6 +181,7 @@ final class HttpConnection {
             while (response == null) {
                 response = finalOrNull();
             }
+            hasResponse = true;
             if (MessageSupport.canResponseHaveBody(head.getMethod(), response)) {
                 http.receiveResponseEntity(response);
             }
@@ -261,6 +264,11 @@ final class HttpConnection {
     /** Whether the last exchange has left the connection fit for another. */
     boolean isReusable() {
         return reusable;
+    }
+
+    /** Whether the last exchange received the head of a response. */
+    boolean hasResponse() {
+        return hasResponse;
     }
 
     /** Whether the server has closed this idle connection, or sent something that nobody asked for. Does not wait. */

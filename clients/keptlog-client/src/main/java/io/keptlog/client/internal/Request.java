@@ -28,6 +28,11 @@ public record Request(
         return new Request(method, path, headers, body, timeout, listener);
     }
 
+    /** Whether repeating the request changes nothing. A poll with {@code auto_commit} is an unsafe GET, so don't send one through this package. */
+    boolean isSafe() {
+        return method.equals("GET");
+    }
+
     /** A request without a body. */
     public static Request of(String method, String path, Duration timeout) {
         return new Request(method, path, Map.of(), Body.NONE, timeout);

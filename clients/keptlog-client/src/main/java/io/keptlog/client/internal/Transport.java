@@ -72,7 +72,7 @@ public final class Transport implements AutoCloseable {
             } catch (IOException e) {
                 passOver(index);
                 failures.add(NoReply.describe(base, e, advice.untrusted()));
-                if (failures.size() == bases.size() || !(request.method().equals("GET") || NoReply.wasNotSent(e))) {
+                if (failures.size() == bases.size() || !(request.isSafe() || NoReply.wasNotSent(e))) {
                     boolean wrongAddress = NoReply.isRefused(e) && !hasAnswered;
                     throw new NoReply(
                             String.join(" ", failures) + (wrongAddress ? " " + advice.neverReached() : ""), e);
