@@ -61,7 +61,7 @@ class BinaryFormPropertyTest {
     void aSendStoresWhatJsonStoresAndIsRefusedForTheSameCause() {
         Seeds.check(CASES, random -> {
             List<Message> messages = messages(random, true);
-            List<Pending> batch = pending(messages);
+            List<PendingMessage> batch = pending(messages);
             String expected = outcome(json(messages), Split.EVENTS);
             assertThat(outcome(bytes(() -> new BatchBody(batch)), Split.RECORDS))
                     .isEqualTo(expected);
@@ -221,8 +221,8 @@ class BinaryFormPropertyTest {
         return bytes;
     }
 
-    private static List<Pending> pending(List<Message> messages) {
-        return messages.stream().map(message -> new Pending(message, 0)).toList();
+    private static List<PendingMessage> pending(List<Message> messages) {
+        return messages.stream().map(message -> new PendingMessage(message, 0)).toList();
     }
 
     /** An idempotency key keeps a message from becoming a record. */

@@ -98,8 +98,8 @@ abstract class ClientFixture {
     /** A request of the first user, for what the client does not offer. The path may start with ~ for the topic's. */
     JsonNode call(String method, String path, String json) throws IOException, InterruptedException {
         String login = Base64.getEncoder().encodeToString((Client.USERNAME + ":" + Client.PASSWORD).getBytes(UTF_8));
-        HttpRequest request = HttpRequest.newBuilder(
-                        URI.create("http://127.0.0.1:" + port + path.replace("~", Connection.topicPath(stream, TOPIC))))
+        HttpRequest request = HttpRequest.newBuilder(URI.create(
+                        "http://127.0.0.1:" + port + path.replace("~", ClientContext.topicPath(stream, TOPIC))))
                 .header("Authorization", "Basic " + login)
                 .header("Content-Type", "application/json")
                 .method(method, BodyPublishers.ofString(json))

@@ -38,7 +38,7 @@ class ClientPipelineTest extends ClientFixture {
     }
 
     /** Sends a, b, c and so on, which meet these faults once all of them are under way. */
-    private List<CompletableFuture<Receipt>> underWay(Producer producer, Fault... faults) {
+    private List<CompletableFuture<Receipt>> inFlight(Producer producer, Fault... faults) {
         List<CompletableFuture<Receipt>> results = new ArrayList<>();
         long before = proxy.count(BATCH);
         for (Fault fault : faults) {
@@ -68,7 +68,7 @@ class ClientPipelineTest extends ClientFixture {
             FaultyProxy.relay(exchange, reply);
             refused.countDown();
         };
-        var results = underWay(oneByOne().build(), proxy.holdUntil(refused, proxy::pass), early, early);
+        var results = inFlight(oneByOne().build(), proxy.holdUntil(refused, proxy::pass), early, early);
 
         assertThat(offsets(results)).containsExactly(0L, 1L, 2L);
         assertThat(statuses).containsExactly(409, 409);
@@ -88,7 +88,7 @@ class ClientPipelineTest extends ClientFixture {
             FaultyProxy.relay(exchange, reply);
         };
         Producer producer = oneByOne().build();
-        underWay(producer, slowReply, slowReply, (exchange, body) -> {
+        inFlight(producer, slowReply, slowReply, (exchange, body) -> {
                     proxy.pass(exchange, body);
                     last.countDown();
                 })
@@ -112,7 +112,7 @@ class ClientPipelineTest extends ClientFixture {
         Fault forbidden = FaultyProxy.refuse(403, "unauthorized", 0);
         Producer producer = oneByOne().build();
         var secondTry = new CountDownLatch(1);
-        var results = underWay(producer, proxy::pass, proxy.holdUntil(secondTry, forbidden), stray);
+        var results = inFlight(producer, proxy::pass, proxy.holdUntil(secondTry, forbidden), stray);
         proxy.next(BATCH, forbidden);
         secondTry.countDown();
         producer.flush();
@@ -131,7 +131,7 @@ class ClientPipelineTest extends ClientFixture {
             proxy.forward(exchange, body);
             FaultyProxy.refuse(429, "too_many_requests", 0).apply(exchange, body);
         };
-        var results = underWay(oneByOne().build(), repeated, followerIsConfirmed ? proxy::pass : proxy.loseReply());
+        var results = inFlight(oneByOne().build(), repeated, followerIsConfirmed ? proxy::pass : proxy.loseReply());
         assertThat(offsets(results)).containsExactly(0L, 1L);
         assertThat(texts(stored())).containsExactly("a", "b");
     }
@@ -145,7 +145,7 @@ class ClientPipelineTest extends ClientFixture {
             exchange.getResponseBody()
                     .write("{\"confirmations\":[{\"base_offset\":1,\"end_offset\":2}]}".getBytes(UTF_8));
         };
-        var results = underWay(producer, lost, proxy.loseReply(), proxy.loseReply());
+        var results = inFlight(producer, lost, proxy.loseReply(), proxy.loseReply());
         assertThat(offsets(results)).containsExactly(1L, 1L, 2L);
         assertThat(texts(stored())).containsExactly("kept", "b", "c");
     }
@@ -154,7 +154,7 @@ class ClientPipelineTest extends ClientFixture {
     void aServerThatKnowsNoFollowersGetsOneRequestAtATime() {
         Fault unknown = FaultyProxy.refuse(400, "invalid_command", 0);
         Producer producer = oneByOne().build();
-        var results = underWay(producer, proxy::pass, unknown, unknown);
+        var results = inFlight(producer, proxy::pass, unknown, unknown);
         assertThat(offsets(results)).containsExactly(0L, 1L, 2L);
         offsets(IntStream.range(0, 20).mapToObj(i -> send(producer, "x")).toList());
         assertThat(proxy.count(FOLLOWER)).isEqualTo(2);
@@ -164,7 +164,7 @@ class ClientPipelineTest extends ClientFixture {
     void closingSaysWhichMessagesWereUnderWay() {
         Fault never = proxy.holdUntil(new CountDownLatch(1), proxy::pass);
         Producer producer = oneByOne().requestsPerPartition(3).build();
-        var results = underWay(producer, never, never, never);
+        var results = inFlight(producer, never, never, never);
         results.add(send(producer, "d"));
         producer.close(Duration.ZERO);
         assertThat(results)
@@ -195,8 +195,10 @@ class ClientPipelineTest extends ClientFixture {
                 proxy.next(BATCH + partition, network.fault(random, partition % 2 == 0));
             }
         }
-        Producer producer =
-                client.newProducer().batchBytes(600).oneAtATime(Duration.ZERO).build();
+        Producer producer = client.newProducer()
+                .batchBytes(600)
+                .pipeliningPause(Duration.ZERO)
+                .build();
         List<List<CompletableFuture<Receipt>>> results = new ArrayList<>();
         for (int partition = 0; partition < partitions; partition++) {
             results.add(new ArrayList<>());

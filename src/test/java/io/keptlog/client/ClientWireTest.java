@@ -191,7 +191,7 @@ class ClientWireTest extends ClientFixture {
         direct.admin().createTopic(stream, "packed", 1, Map.of("stored_compression", "lz4"));
         call(
                 "POST",
-                Connection.topicPath(stream, "packed") + "/events?split=lines",
+                ClientContext.topicPath(stream, "packed") + "/events?split=lines",
                 ("x".repeat(200) + "\n").repeat(900));
         Fault greedy = proxy.withHeader("Accept", Records.TYPE + ";pages=64");
         proxy.next("/events", greedy, greedy, greedy);

@@ -27,22 +27,22 @@ import tools.jackson.databind.JsonNode;
  * <p>Options have the server's names and units, such as {@code Map.of("durability", "persisted", "message_expiry", "30 days")}.
  */
 public final class Admin {
-    private final Connection connection;
+    private final ClientContext context;
     private final Supplier<Retry.Policy> retries;
 
-    Admin(Connection connection, Supplier<Retry.Policy> retries) {
-        this.connection = connection;
+    Admin(ClientContext context, Supplier<Retry.Policy> retries) {
+        this.context = context;
         this.retries = retries;
     }
 
     /** The same calls, each with one attempt, as a health check needs them. */
     public Admin withoutRetries() {
-        return new Admin(connection, () -> (failure, first) -> false);
+        return new Admin(context, () -> (failure, first) -> false);
     }
 
     /** Returns if a server answers and accepts the client's credentials. It does not retry, so it suits a health check. */
     public void ping() {
-        var unused = withoutRetries().call(isRetry -> connection.send(request("GET", "/users/me")));
+        var unused = withoutRetries().call(isRetry -> context.send(request("GET", "/users/me")));
     }
 
     /** The names of all streams. */
@@ -57,22 +57,22 @@ public final class Admin {
 
     /** Creates a stream unless it exists. One that exists keeps its options. */
     public void createStream(String stream, Map<String, String> options) {
-        var unused = create(Connection.streamPath(stream), "/streams", stream, Map.of("options", options));
+        var unused = create(ClientContext.streamPath(stream), "/streams", stream, Map.of("options", options));
     }
 
     /** Deletes a stream with all its topics. */
     public void deleteStream(String stream) {
-        delete(Connection.streamPath(stream));
+        delete(ClientContext.streamPath(stream));
     }
 
     /** The names of a stream's topics. */
     public List<String> topics(String stream) {
-        return names(Connection.streamPath(stream) + "/topics");
+        return names(ClientContext.streamPath(stream) + "/topics");
     }
 
     /** Empty if the topic or its stream does not exist. */
     public Optional<TopicInfo> topic(String stream, String topic) {
-        return find(Connection.topicPath(stream, topic)).map(TopicInfo::new);
+        return find(ClientContext.topicPath(stream, topic)).map(TopicInfo::new);
     }
 
     /** Creates a topic unless it exists. One that exists is not changed, so compare the result with what you need. */
@@ -82,50 +82,50 @@ public final class Admin {
                 Require.between(partitions, 1, Integer.MAX_VALUE, "partitions"),
                 "options",
                 options);
-        return new TopicInfo(
-                create(Connection.topicPath(stream, topic), Connection.streamPath(stream) + "/topics", topic, members));
+        return new TopicInfo(create(
+                ClientContext.topicPath(stream, topic), ClientContext.streamPath(stream) + "/topics", topic, members));
     }
 
     /** Changes the given options. Some, such as {@code durability}, are fixed when a topic is created. */
     public void updateTopic(String stream, String topic, Map<String, String> options) {
-        update(Connection.topicPath(stream, topic), options);
+        update(ClientContext.topicPath(stream, topic), options);
     }
 
     /** Adds partitions, which moves keys to other partitions. This call is not repeated after a lost reply. */
     public void addPartitions(String stream, String topic, int count) {
-        Request request =
-                request("POST", Connection.topicPath(stream, topic) + "/partitions", Map.of("partitions_count", count));
+        Request request = request(
+                "POST", ClientContext.topicPath(stream, topic) + "/partitions", Map.of("partitions_count", count));
         Retry.Policy inTime = retries.get();
-        var unused = Connection.call(
-                (failure, first) -> Connection.changedNothing(failure) && inTime.again(failure, first),
-                isRetry -> connection.send(request));
+        var unused = ClientContext.call(
+                (failure, first) -> ClientContext.changedNothing(failure) && inTime.again(failure, first),
+                isRetry -> context.send(request));
     }
 
     /** Deletes a topic with all its messages. */
     public void deleteTopic(String stream, String topic) {
-        delete(Connection.topicPath(stream, topic));
+        delete(ClientContext.topicPath(stream, topic));
     }
 
     /** What each kind of failure would do to a topic's messages now. */
     public Explanation explain(String stream, String topic) {
-        return new Explanation(get(Connection.topicPath(stream, topic) + "/durability"));
+        return new Explanation(get(ClientContext.topicPath(stream, topic) + "/durability"));
     }
 
     /** The names of a topic's groups. */
     public List<String> groups(String stream, String topic) {
-        return names(Connection.topicPath(stream, topic) + "/consumer-groups");
+        return names(ClientContext.topicPath(stream, topic) + "/consumer-groups");
     }
 
     /** Empty if the group, its topic or its stream does not exist. */
     public Optional<GroupInfo> group(String stream, String topic, String group) {
-        return find(Connection.groupPath(stream, topic, group)).map(GroupInfo::new);
+        return find(ClientContext.groupPath(stream, topic, group)).map(GroupInfo::new);
     }
 
     /** Creates a group unless it exists. One that exists keeps its options. */
     public GroupInfo createGroup(String stream, String topic, String group, Map<String, String> options) {
-        String groups = Connection.topicPath(stream, topic) + "/consumer-groups";
+        String groups = ClientContext.topicPath(stream, topic) + "/consumer-groups";
         return new GroupInfo(create(
-                Connection.groupPath(stream, topic, group),
+                ClientContext.groupPath(stream, topic, group),
                 groups,
                 group,
                 options.isEmpty() ? Map.of() : Map.of("options", options)));
@@ -133,18 +133,18 @@ public final class Admin {
 
     /** Changes the given options. */
     public void updateGroup(String stream, String topic, String group, Map<String, String> options) {
-        update(Connection.groupPath(stream, topic, group), options);
+        update(ClientContext.groupPath(stream, topic, group), options);
     }
 
     /** Deletes a group with its progress. */
     public void deleteGroup(String stream, String topic, String group) {
-        delete(Connection.groupPath(stream, topic, group));
+        delete(ClientContext.groupPath(stream, topic, group));
     }
 
     /** The jobs that a filter from {@link JobFilter#in} chooses. The stream fetches them page by page, as it is read. */
     public Stream<Job> jobs(String stream, String topic, String group, JobFilter filter) {
         Job.State state = filter.state("listed");
-        String path = Connection.groupPath(stream, topic, group);
+        String path = ClientContext.groupPath(stream, topic, group);
         var pages = new Spliterators.AbstractSpliterator<JsonNode>(Long.MAX_VALUE, Spliterator.ORDERED) {
             private final Map<String, Object> query = new HashMap<>(filter.members());
             private boolean more = true;
@@ -171,7 +171,7 @@ public final class Admin {
      * @return how many there were; fewer if a reply was lost
      */
     public long retryJobs(String stream, String topic, String group, JobFilter filter) {
-        return changeJobs(Connection.groupPath(stream, topic, group) + "/jobs/retry", filter);
+        return changeJobs(ClientContext.groupPath(stream, topic, group) + "/jobs/retry", filter);
     }
 
     /**
@@ -180,29 +180,29 @@ public final class Admin {
      * @return how many there were; fewer if a reply was lost
      */
     public long skipJobs(String stream, String topic, String group, JobFilter filter) {
-        return changeJobs(Connection.groupPath(stream, topic, group) + "/jobs/skip", filter);
+        return changeJobs(ClientContext.groupPath(stream, topic, group) + "/jobs/skip", filter);
     }
 
     private long changeJobs(String path, JobFilter filter) {
         JobCalls.Post post = body ->
-                call(isRetry -> connection.send(request("POST", path, body)).json());
+                call(isRetry -> context.send(request("POST", path, body)).json());
         return withoutRetries().call(isRetry -> JobCalls.changeAll(filter.members(), post, count -> {}));
     }
 
     private <T> T call(Retry.Attempt<T> attempt) {
-        return Connection.call(retries.get(), attempt);
+        return ClientContext.call(retries.get(), attempt);
     }
 
     private Request request(String method, String path) {
-        return Request.of(method, path, connection.requestTimeout());
+        return Request.of(method, path, context.requestTimeout());
     }
 
     private Request request(String method, String path, Object body) {
-        return Request.json(method, path, body, connection.requestTimeout());
+        return Request.json(method, path, body, context.requestTimeout());
     }
 
     private JsonNode get(String path) {
-        return call(isRetry -> connection.send(request("GET", path)).json());
+        return call(isRetry -> context.send(request("GET", path)).json());
     }
 
     private List<String> names(String path) {
@@ -216,7 +216,7 @@ public final class Admin {
     private Optional<JsonNode> unlessMissing(Request request) {
         return call(isRetry -> {
             try {
-                return Optional.of(connection.send(request).json());
+                return Optional.of(context.send(request).json());
             } catch (ServerRefused e) {
                 if (e.status() == HttpURLConnection.HTTP_NOT_FOUND && !e.code().isEmpty()) {
                     return Optional.empty();
@@ -235,15 +235,15 @@ public final class Admin {
             Map<String, Object> body = new HashMap<>(members);
             body.put("name", name);
             return call(isRetry -> {
-                createIfAbsent(connection, request("POST", parentPath, body));
-                return connection.send(request("GET", path)).json();
+                createIfAbsent(context, request("POST", parentPath, body));
+                return context.send(request("GET", path)).json();
             });
         });
     }
 
-    static void createIfAbsent(Connection connection, Request create) throws IOException, InterruptedException {
+    static void createIfAbsent(ClientContext context, Request create) throws IOException, InterruptedException {
         try {
-            var unused = connection.send(create);
+            var unused = context.send(create);
         } catch (ServerRefused e) {
             if (!e.code().endsWith("_already_exists")) {
                 throw e;
@@ -252,7 +252,7 @@ public final class Admin {
     }
 
     private void update(String path, Map<String, String> options) {
-        var unused = call(isRetry -> connection.send(request("PUT", path, Map.of("options", options))));
+        var unused = call(isRetry -> context.send(request("PUT", path, Map.of("options", options))));
     }
 
     private void delete(String path) {

@@ -11,14 +11,14 @@ import java.util.zip.CRC32C;
 final class BatchBody implements Body {
     private static final int MAGIC = 'K' | 'L' << 8 | 'S' << 16 | Records.VERSION << 24;
 
-    private final List<Pending> batch;
+    private final List<PendingMessage> batch;
     private final long length;
 
     /** @param batch each of its messages has a record */
-    BatchBody(List<Pending> batch) {
+    BatchBody(List<PendingMessage> batch) {
         this.batch = batch;
         long sum = 3L * Integer.BYTES;
-        for (Pending one : batch) {
+        for (PendingMessage one : batch) {
             sum += one.bodyBytes();
         }
         length = sum;
@@ -38,7 +38,7 @@ final class BatchBody implements Body {
                 .array();
         crc.update(head);
         out.write(head);
-        for (Pending one : batch) {
+        for (PendingMessage one : batch) {
             crc.update(one.bytes);
             out.write(one.bytes);
         }

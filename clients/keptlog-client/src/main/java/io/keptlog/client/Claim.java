@@ -38,13 +38,13 @@ final class Claim {
 
     final List<Event> events;
     final List<Gap> gaps;
-    private final Connection connection;
+    private final ClientContext context;
     private final WorkerListener listener;
 
-    Claim(Connection connection, String groupPath, Answer answer, WorkerListener listener) throws IOException {
+    Claim(ClientContext context, String groupPath, Answer answer, WorkerListener listener) throws IOException {
         Reply whole = Reply.of(answer);
         JsonNode reply = whole.json();
-        this.connection = connection;
+        this.context = context;
         this.listener = listener;
         id = reply.path("claim_id").asString("");
         path = groupPath + "/claims" + Request.path(id);
@@ -65,8 +65,8 @@ final class Claim {
     }
 
     /** Gives events back without counting their delivery. The server may have taken them back already, as successors of a failed one. */
-    void giveBack(List<Event> untouched) throws InterruptedException {
-        settle("/release", untouched, Map.of("outcome", "return"), false);
+    void returnEvents(List<Event> notStarted) throws InterruptedException {
+        settle("/release", notStarted, Map.of("outcome", "return"), false);
     }
 
     /** Releases the events as the handler's exception asks. */
@@ -79,7 +79,7 @@ final class Claim {
         } else if (failure instanceof ReturnException returned) {
             Duration delay = returned.leastDelay();
             if (delay == null) {
-                giveBack(failed);
+                returnEvents(failed);
                 return;
             }
             body.put("outcome", "return");
@@ -117,24 +117,24 @@ final class Claim {
         return new String(bytes, 0, end, UTF_8);
     }
 
-    private void settle(String call, List<Event> settled, Map<String, Object> members, boolean mustHold)
+    private void settle(String call, List<Event> settled, Map<String, Object> members, boolean reportsExpiry)
             throws InterruptedException {
         if (settled.isEmpty()) {
             return;
         }
         Map<String, Object> body = new HashMap<>(members);
         body.put("offsets", settled.stream().map(Event::offset).toList());
-        Request request = Request.json("POST", path + call, body, connection.requestTimeout());
+        Request request = Request.json("POST", path + call, body, context.requestTimeout());
         try {
-            var unused = Retry.run(Retry.within(SETTLE_MAX), isRetry -> connection.send(request));
+            var unused = Retry.run(Retry.within(SETTLE_MAX), isRetry -> context.send(request));
         } catch (IOException e) {
             if (e instanceof ServerRefused refused
                     && refused.status() == HttpURLConnection.HTTP_BAD_REQUEST
                     && body.containsKey(MIN_DELAY)) {
                 // A server before 0.2.0.
                 body.put(DELAY, body.remove(MIN_DELAY));
-                settle(call, settled, body, mustHold);
-            } else if (mustHold || !(e instanceof ServerRefused refused && refused.isCode("claim_expired"))) {
+                settle(call, settled, body, reportsExpiry);
+            } else if (reportsExpiry || !(e instanceof ServerRefused refused && refused.isCode("claim_expired"))) {
                 listener.onUnconfirmed(settled, KeptlogException.of(e));
             }
         }

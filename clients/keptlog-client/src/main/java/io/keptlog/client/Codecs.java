@@ -89,6 +89,6 @@ final class Codecs {
         } else {
             hasZstd = false;
         }
-        Connection.LOG.log(Level.WARNING, "Events travel uncompressed, because a library cannot be loaded: " + why);
+        ClientContext.LOG.log(Level.WARNING, "Events travel uncompressed, because a library cannot be loaded: " + why);
     }
 }

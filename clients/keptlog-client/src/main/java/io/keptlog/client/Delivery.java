@@ -45,7 +45,7 @@ final class Delivery {
             } else if (result.state() == Lease.State.LOST) {
                 fail(done, part.size(), thrown);
             } else {
-                blame(part, thrown);
+                recordFailure(part, thrown);
             }
         }
     }
@@ -55,7 +55,7 @@ final class Delivery {
         return done;
     }
 
-    private void blame(List<Event> part, Throwable thrown) {
+    private void recordFailure(List<Event> part, Throwable thrown) {
         int index = thrown instanceof BatchFailedException named ? named.indexIn(part) : -1;
         Throwable cause = thrown instanceof BatchFailedException named ? named.reason() : thrown;
         if (index >= 0) {
@@ -65,7 +65,7 @@ final class Delivery {
         } else if (part.size() == 1 || thrown instanceof ReturnException || thrown instanceof RetryException) {
             fail(done, part.size(), cause);
         } else {
-            Connection.LOG.log(
+            ClientContext.LOG.log(
                     System.Logger.Level.WARNING,
                     "A batch has failed, so its events are handled one by one: first=" + part.get(0) + " events="
                             + part.size(),
@@ -84,17 +84,17 @@ final class Delivery {
         claim.acknowledge(events.subList(0, done));
         int next = done;
         if (failure != null && done == end) {
-            List<Event> culprits = events.subList(done, done + failed);
+            List<Event> failedEvents = events.subList(done, done + failed);
             boolean isReturned = failure instanceof ReturnException;
             // A batch that was interrupted names no event. When its lease has run out, its events come one to a claim.
             if (failed == 1 || !lease.isLost()) {
-                claim.fail(culprits, failure);
+                claim.fail(failedEvents, failure);
             }
             if (!isReturned) {
-                listener.onFailure(culprits.get(0), failure);
+                listener.onFailure(failedEvents.get(0), failure);
             }
             next += failed;
         }
-        claim.giveBack(events.subList(next, events.size()));
+        claim.returnEvents(events.subList(next, events.size()));
     }
 }

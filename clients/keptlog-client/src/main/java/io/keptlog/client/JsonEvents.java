@@ -19,14 +19,14 @@ final class JsonEvents {
     private JsonEvents() {}
 
     /** @throws IOException a record no longer matches its checksum */
-    static Body body(List<Pending> batch) throws IOException {
+    static Body body(List<PendingMessage> batch) throws IOException {
         var out = new ByteArrayOutputStream();
         out.writeBytes("{\"events\":[".getBytes(US_ASCII));
         for (int i = 0; i < batch.size(); i++) {
             if (i > 0) {
                 out.write(',');
             }
-            Pending one = batch.get(i);
+            PendingMessage one = batch.get(i);
             out.writeBytes(one.isRecord ? of(decoded(one.bytes)) : one.bytes);
         }
         out.writeBytes("]}".getBytes(US_ASCII));

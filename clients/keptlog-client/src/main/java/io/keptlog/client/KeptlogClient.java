@@ -26,10 +26,10 @@ import org.jspecify.annotations.Nullable;
  * }</pre>
  */
 public final class KeptlogClient implements AutoCloseable {
-    private final Connection connection;
+    private final ClientContext context;
 
-    private KeptlogClient(Connection connection) {
-        this.connection = connection;
+    private KeptlogClient(ClientContext context) {
+        this.context = context;
     }
 
     public static Builder builder() {
@@ -38,28 +38,28 @@ public final class KeptlogClient implements AutoCloseable {
 
     /** Prepares a producer, which sends to any topic. */
     public Producer.Builder newProducer() {
-        return new Producer.Builder(connection);
+        return new Producer.Builder(context);
     }
 
     /** Prepares a reader, which gets all events of a topic and keeps its own position. */
     public Reader.Builder newReader(String stream, String topic) {
-        return new Reader.Builder(connection, Connection.topicPath(stream, topic));
+        return new Reader.Builder(context, ClientContext.topicPath(stream, topic));
     }
 
     /** Prepares a worker, which shares the events of a topic with the other workers of its group. */
     public Worker.Builder newWorker(String stream, String topic, String group) {
-        return new Worker.Builder(connection, stream, topic, group);
+        return new Worker.Builder(context, stream, topic, group);
     }
 
     /** Manages streams, topics, groups and their jobs. */
     public Admin admin() {
-        return new Admin(connection, connection::retries);
+        return new Admin(context, context::retries);
     }
 
     /** Closes the workers of this client, then its producers, then its connections. */
     @Override
     public void close() {
-        connection.close();
+        context.close();
     }
 
     /** The settings of a client. It needs a token or a password. */
@@ -143,7 +143,7 @@ public final class KeptlogClient implements AutoCloseable {
                 throw new IllegalStateException("A client needs a token or a password.");
             }
             return new KeptlogClient(
-                    new Connection(urls, sslContext, authenticator.get(), requestTimeout, retryTimeout));
+                    new ClientContext(urls, sslContext, authenticator.get(), requestTimeout, retryTimeout));
         }
     }
 }

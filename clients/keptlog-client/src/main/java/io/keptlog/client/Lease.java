@@ -26,10 +26,10 @@ final class Lease implements AutoCloseable {
     private static final int EXTENSIONS_PER_LEASE = 3;
     private static final long REQUEST_MIN_MILLIS = 1_000;
 
-    private final Connection connection;
+    private final ClientContext context;
     private final ScheduledExecutorService timer;
     private final Executor extensions;
-    private final Outage outage;
+    private final OutageNotifier outage;
     private final Consumer<Thread> onInterrupt;
     private final String claimPath;
     private final long intervalMillis;
@@ -79,14 +79,14 @@ final class Lease implements AutoCloseable {
      * @param onInterrupt gets the thread whose handler should stop
      */
     Lease(
-            Connection connection,
+            ClientContext context,
             ScheduledExecutorService timer,
             Executor extensions,
-            Outage outage,
+            OutageNotifier outage,
             Consumer<Thread> onInterrupt,
             String claimPath,
             long leaseMillis) {
-        this.connection = connection;
+        this.context = context;
         this.timer = timer;
         this.extensions = extensions;
         this.outage = outage;
@@ -114,9 +114,9 @@ final class Lease implements AutoCloseable {
 
     private void extend() {
         long timeoutMillis =
-                Math.min(connection.requestTimeout().toMillis(), Math.max(intervalMillis, REQUEST_MIN_MILLIS));
+                Math.min(context.requestTimeout().toMillis(), Math.max(intervalMillis, REQUEST_MIN_MILLIS));
         try {
-            var unused = connection.send(
+            var unused = context.send(
                     Request.json("POST", claimPath + "/extend", Map.of(), Duration.ofMillis(timeoutMillis)));
             backoff.reset();
             outage.succeeded();

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
-import io.keptlog.client.Flight.Attempt;
-import io.keptlog.client.Flight.Result;
+import io.keptlog.client.InFlightBatch.Attempt;
+import io.keptlog.client.InFlightBatch.Result;
 import io.keptlog.client.internal.Answer;
 import io.keptlog.client.internal.Backoff;
 import io.keptlog.client.internal.Retry;
@@ -38,10 +38,10 @@ final class PartitionSender implements Runnable {
     /** A smaller batch waits for the reply, and grows meanwhile. */
     private static final int FOLLOW_FROM_BYTES = 256 << 10;
     /** During a long pause the sender looks this often for messages that are past their deadline. */
-    private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+    private static final long CHECK_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
-    private final Shared shared;
-    private final SendForm form;
+    private final Settings shared;
+    private final WireFormat form;
     private final String eventsPath;
     private final String path;
     private final int partition;
@@ -49,38 +49,39 @@ final class PartitionSender implements Runnable {
     private final ObjLongConsumer<Answer> answers;
     private final Backoff backoff = new Backoff();
     /** Oldest first. While no request is under way, all of them are in doubt, and their oldest messages may have expired already. */
-    private final Deque<Flight> flights = new ArrayDeque<>();
+    private final Deque<InFlightBatch> flights = new ArrayDeque<>();
     /** Its next number is that of the oldest flight. */
     private Sequence sequence = new Sequence();
     /** A request that was given up may still arrive with numbers beyond the flights, so no new batch may lead up to them. */
     private boolean epochIsSpent;
 
-    private int underWay;
+    private int inFlight;
     private int batchBytes;
     /** Less than the maximum while the sender looks for the message that spoils a batch. */
     private int batchMessages = BATCH_MESSAGES_MAX;
 
     private long notBeforeNanos = System.nanoTime();
-    private long oneAtATimeUntilNanos = notBeforeNanos;
+    private long noPipeliningUntilNanos = notBeforeNanos;
     private @Nullable IOException lastFailure;
 
     /**
      * What all senders of a producer use.
      *
      * @param headers of every request
-     * @param oneAtATime for how long no batch follows another after a failure
+     * @param pipeliningPause for how long no batch follows another after a failure
      */
-    record Shared(
-            Connection connection,
+    record Settings(
+            ClientContext context,
             SenderThreads threads,
             Semaphore buffer,
             Map<String, String> headers,
             int batchBytes,
             int requestsPerPartition,
-            Duration oneAtATime) {}
+            Duration pipeliningPause) {}
 
     /** @param answers sees every response, with the System.nanoTime at which its request began */
-    PartitionSender(Shared shared, SendForm form, String topicPath, int partition, ObjLongConsumer<Answer> answers) {
+    PartitionSender(
+            Settings shared, WireFormat form, String topicPath, int partition, ObjLongConsumer<Answer> answers) {
         this.shared = shared;
         this.form = form;
         this.eventsPath = topicPath + "/events";
@@ -95,7 +96,7 @@ final class PartitionSender implements Runnable {
         return queue;
     }
 
-    void add(Pending message) {
+    void add(PendingMessage message) {
         if (queue.add(message)) {
             shared.threads().execute(this);
         }
@@ -114,12 +115,12 @@ final class PartitionSender implements Runnable {
     }
 
     private Result send(Attempt attempt) throws InterruptedException {
-        long askedNanos = System.nanoTime();
+        long sentNanos = System.nanoTime();
         Answer answer = null;
         try {
-            shared.threads().requestBegins(askedNanos);
+            shared.threads().requestBegins(sentNanos);
             answer = form.send(
-                    shared.connection()::send,
+                    shared.context()::send,
                     attempt.target(),
                     attempt.headers(),
                     attempt.flight().batch,
@@ -128,11 +129,11 @@ final class PartitionSender implements Runnable {
             if (!confirmation.has("end_offset")) {
                 throw new IOException("The reply has no confirmation. Is this the address of a Keptlog server?");
             }
-            return new Result(attempt, askedNanos, answer, confirmation, null);
+            return new Result(attempt, sentNanos, answer, confirmation, null);
         } catch (IOException | RuntimeException | Error e) {
             return new Result(
                     attempt,
-                    askedNanos,
+                    sentNanos,
                     e instanceof ServerRefused refused ? refused.answer() : answer,
                     Answer.NOTHING,
                     e);
@@ -150,13 +151,13 @@ final class PartitionSender implements Runnable {
                     takeIn(result);
                     yields = shared.threads().othersWait();
                 }
-                Attempt attempt = yields ? null : underWay == 0 ? oldest() : follower();
+                Attempt attempt = yields ? null : inFlight == 0 ? oldest() : follower();
                 if (attempt != null) {
                     inviteFollower();
-                    underWay++;
+                    inFlight++;
                     return attempt;
                 }
-                if (underWay > 0) {
+                if (inFlight > 0) {
                     inviteFollower();
                 }
             } catch (RuntimeException | Error e) {
@@ -170,7 +171,7 @@ final class PartitionSender implements Runnable {
             if (pauseNanos > 0) {
                 // A pause holds no thread, which other partitions may need.
                 CompletableFuture.delayedExecutor(
-                                Math.min(pauseNanos, LOOK_NANOS), TimeUnit.NANOSECONDS, shared.threads())
+                                Math.min(pauseNanos, CHECK_INTERVAL_NANOS), TimeUnit.NANOSECONDS, shared.threads())
                         .execute(this);
                 return null;
             }
@@ -187,14 +188,14 @@ final class PartitionSender implements Runnable {
             return null;
         }
         if (flights.isEmpty()) {
-            List<Pending> batch = queue.expose(batchMessages, batchBytes);
+            List<PendingMessage> batch = queue.drain(batchMessages, batchBytes);
             if (batch.isEmpty()) {
                 return null;
             }
             if (epochIsSpent) {
                 restart();
             }
-            flights.add(new Flight(batch));
+            flights.add(new InFlightBatch(batch));
         }
         return attempt(flights.getFirst(), 0);
     }
@@ -204,11 +205,11 @@ final class PartitionSender implements Runnable {
             return null;
         }
         int ahead = messagesInFlights();
-        List<Pending> batch = queue.expose(batchMessages, batchBytes);
+        List<PendingMessage> batch = queue.drain(batchMessages, batchBytes);
         if (batch.isEmpty()) {
             return null;
         }
-        flights.add(new Flight(batch));
+        flights.add(new InFlightBatch(batch));
         return attempt(flights.getLast(), ahead);
     }
 
@@ -226,13 +227,13 @@ final class PartitionSender implements Runnable {
         long nowNanos = System.nanoTime();
         if (flights.isEmpty()
                 || flights.size() >= shared.requestsPerPartition()
-                || nowNanos - oneAtATimeUntilNanos < 0
+                || nowNanos - noPipeliningUntilNanos < 0
                 || batchMessages < BATCH_MESSAGES_MAX) {
             return false;
         }
-        for (Flight flight : flights) {
+        for (InFlightBatch flight : flights) {
             // Messages expire only while no request is under way.
-            if (!flight.isSmooth() || !flight.isNumbered() || nowNanos - flight.last().deadlineNanos >= 0) {
+            if (!flight.isSmooth() || !flight.hasSequence() || nowNanos - flight.last().deadlineNanos >= 0) {
                 return false;
             }
         }
@@ -241,7 +242,7 @@ final class PartitionSender implements Runnable {
 
     private int messagesInFlights() {
         int messages = 0;
-        for (Flight flight : flights) {
+        for (InFlightBatch flight : flights) {
             messages += flight.batch.size();
         }
         return messages;
@@ -254,7 +255,7 @@ final class PartitionSender implements Runnable {
         }
         String last = lastFailure == null ? "" : " The last failure was: " + lastFailure.getMessage();
         var timeout = new KeptlogException("timeout", 0, "The delivery timeout has passed." + last, lastFailure);
-        if (expired < queue.exposed()) {
+        if (expired < queue.inFlight()) {
             // The rest of the flights can only be repeated together with these.
             queue.fail(expired, timeout);
         } else {
@@ -263,19 +264,20 @@ final class PartitionSender implements Runnable {
     }
 
     /** @param ahead messages of the flights before this one */
-    private Attempt attempt(Flight flight, int ahead) {
+    private Attempt attempt(InFlightBatch flight, int ahead) {
         Map<String, String> headers = new HashMap<>(shared.headers());
-        Pending first = flight.first();
-        if (flight.isNumbered()) {
+        PendingMessage first = flight.first();
+        if (flight.hasSequence()) {
             sequence.stamp(headers, ahead);
         } else {
             // The server removes the quotes, which keep spaces and quotes at the ends of the key.
             headers.put("Idempotency-Key", '"' + first.idempotencyKey + '"');
         }
         // Only the server finds the first try of an idempotency key after partitions were added.
-        String target = flight.isNumbered() || first.namesPartition ? path : eventsPath;
+        String target = flight.hasSequence() || first.namesPartition ? path : eventsPath;
         long leftNanos = flights.getLast().last().deadlineNanos - System.nanoTime();
-        long timeoutNanos = Math.min(shared.connection().requestTimeout().toNanos(), Math.max(leftNanos, LOOK_NANOS));
+        long timeoutNanos =
+                Math.min(shared.context().requestTimeout().toNanos(), Math.max(leftNanos, CHECK_INTERVAL_NANOS));
         // A server before 0.2.0 refuses the parameter, as it does every unknown one.
         return new Attempt(
                 flight,
@@ -286,19 +288,19 @@ final class PartitionSender implements Runnable {
     }
 
     private void takeIn(Result result) {
-        underWay--;
-        Flight flight = result.attempt().flight();
+        inFlight--;
+        InFlightBatch flight = result.attempt().flight();
         if (!flights.contains(flight)) {
             // Its messages have failed meanwhile.
             return;
         }
         flight.result = result;
         if (result.answer() != null) {
-            answers.accept(result.answer(), result.askedNanos());
+            answers.accept(result.answer(), result.sentNanos());
         }
         while (!flights.isEmpty()) {
             Result oldest = flights.getFirst().result;
-            if (oldest == null || (oldest.failure() != null && underWay > 0)) {
+            if (oldest == null || (oldest.failure() != null && inFlight > 0)) {
                 return;
             } else if (oldest.failure() == null) {
                 confirm(oldest.confirmation());
@@ -313,13 +315,13 @@ final class PartitionSender implements Runnable {
     private void confirm(JsonNode confirmation) {
         if (confirmation.path("content_differs").asBoolean(false)) {
             fail(
-                    queue.exposed(),
+                    queue.inFlight(),
                     new KeptlogException(
                             "sequence_reused", 0, "The server has other messages under the same numbers.", null));
             return;
         }
-        Flight flight = flights.removeFirst();
-        sequence.advance(flight.isNumbered() ? flight.batch.size() : 0);
+        InFlightBatch flight = flights.removeFirst();
+        sequence.advance(flight.hasSequence() ? flight.batch.size() : 0);
         lastFailure = null;
         batchMessages = Math.min(BATCH_MESSAGES_MAX, 2 * batchMessages);
         backoff.reset();
@@ -338,10 +340,10 @@ final class PartitionSender implements Runnable {
     /** The oldest flight has failed, and no request is under way. */
     private void failed(Attempt attempt, IOException failure) {
         lastFailure = failure;
-        oneAtATimeUntilNanos = System.nanoTime() + shared.oneAtATime().toNanos();
+        noPipeliningUntilNanos = System.nanoTime() + shared.pipeliningPause().toNanos();
         markFlightsInDoubt();
         keepOnlyFlightsInDoubt();
-        Flight flight = attempt.flight();
+        InFlightBatch flight = attempt.flight();
         if (!attempt.follows()
                 && failure instanceof ServerRefused refused
                 && (renumbered(flight, refused) || divided(flight, refused))) {
@@ -351,7 +353,7 @@ final class PartitionSender implements Runnable {
             pause(failure);
         } else if (!attempt.follows()) {
             // A follower may only have come too early, so its next attempt decides.
-            fail(flight.inDoubt ? queue.exposed() : flight.batch.size(), KeptlogException.of(failure));
+            fail(flight.inDoubt ? queue.inFlight() : flight.batch.size(), KeptlogException.of(failure));
         }
     }
 
@@ -362,8 +364,8 @@ final class PartitionSender implements Runnable {
     private void markFlightsInDoubt() {
         boolean confirmed = false;
         boolean laterInDoubt = false;
-        for (Iterator<Flight> all = flights.descendingIterator(); all.hasNext(); ) {
-            Flight flight = all.next();
+        for (Iterator<InFlightBatch> all = flights.descendingIterator(); all.hasNext(); ) {
+            InFlightBatch flight = all.next();
             Result result = flight.result;
             if (result != null) {
                 confirmed |= result.failure() == null;
@@ -377,12 +379,12 @@ final class PartitionSender implements Runnable {
     /** A batch that is certainly not stored goes back into the queue, and so do those behind it, which cannot be stored without it. */
     private void keepOnlyFlightsInDoubt() {
         boolean behindAGap = false;
-        for (Iterator<Flight> all = flights.iterator(); all.hasNext(); ) {
-            Flight flight = all.next();
+        for (Iterator<InFlightBatch> all = flights.iterator(); all.hasNext(); ) {
+            InFlightBatch flight = all.next();
             behindAGap |= !flight.inDoubt;
             if (behindAGap) {
                 epochIsSpent |= flight.inDoubt;
-                queue.unexpose(flight.batch.size());
+                queue.requeue(flight.batch.size());
                 all.remove();
             }
         }
@@ -393,7 +395,7 @@ final class PartitionSender implements Runnable {
     }
 
     /** Whether no flight is in the log, so that all can go again under other numbers. */
-    private boolean renumbered(Flight oldest, ServerRefused refused) {
+    private boolean renumbered(InFlightBatch oldest, ServerRefused refused) {
         if (refused.isCode("producer_fenced")) {
             // Somebody else writes under this id.
             sequence = new Sequence();
@@ -404,22 +406,23 @@ final class PartitionSender implements Runnable {
         if (!refused.isCode("sequence_gap") || lost <= 0) {
             return false;
         }
-        Connection.LOG.log(
+        ClientContext.LOG.log(
                 Level.WARNING,
                 "The server has lost messages that it had confirmed, by a power failure or a restore: messages=" + lost
                         + " path=" + path);
         restart();
-        queue.unexpose(queue.exposed());
+        queue.requeue(queue.inFlight());
         return true;
     }
 
     /** Whether smaller batches may pass, so that one bad message does not take the others along. */
-    private boolean divided(Flight oldest, ServerRefused refused) {
+    private boolean divided(InFlightBatch oldest, ServerRefused refused) {
         if (oldest.batch.size() == 1 || oldest.inDoubt) {
             return false;
         }
         if (refused.status() == HttpURLConnection.HTTP_ENTITY_TOO_LARGE) {
-            batchBytes = oldest.batch.stream().mapToInt(Pending::bodyBytes).sum() / 2;
+            batchBytes =
+                    oldest.batch.stream().mapToInt(PendingMessage::bodyBytes).sum() / 2;
             return true;
         }
         if (refused.error().path("field").asString("").startsWith("events[")) {
@@ -430,7 +433,7 @@ final class PartitionSender implements Runnable {
     }
 
     private void crashed(Throwable why) {
-        fail(Math.max(1, queue.exposed()), new KeptlogException("client_error", 0, why.toString(), why));
+        fail(Math.max(1, queue.inFlight()), new KeptlogException("client_error", 0, why.toString(), why));
     }
 
     private void fail(int messages, KeptlogException why) {

@@ -20,10 +20,10 @@ import java.util.stream.Stream;
  * {@code Async} method of the future for slow work. Cancelling a future does not take its message back.
  */
 public final class Producer implements AutoCloseable {
-    private final Map<Name, TopicSenders> topics = new ConcurrentHashMap<>();
+    private final Map<Name, TopicProducer> topics = new ConcurrentHashMap<>();
     private final NamedThreads threads = new NamedThreads("keptlog-producer", true);
-    private final Connection.Part part = new Connection.Part(false, () -> {}, this::close);
-    private final PartitionSender.Shared shared;
+    private final ClientContext.Resource resource = new ClientContext.Resource(false, () -> {}, this::close);
+    private final PartitionSender.Settings shared;
     private final int bufferBytes;
     private final Duration maxBlock;
     private final Duration deliveryTimeout;
@@ -40,14 +40,14 @@ public final class Producer implements AutoCloseable {
         if (settings.durability != Durability.REPLICATED) {
             headers.put("Keptlog-Durability", settings.durability.wireName());
         }
-        shared = new PartitionSender.Shared(
-                settings.connection,
+        shared = new PartitionSender.Settings(
+                settings.context,
                 pool,
                 new Semaphore(bufferBytes, true),
                 Map.copyOf(headers),
                 settings.batchBytes,
                 settings.requestsPerPartition,
-                settings.oneAtATime);
+                settings.pipeliningPause);
     }
 
     /**
@@ -63,7 +63,7 @@ public final class Producer implements AutoCloseable {
             long blockEndNanos = startNanos + maxBlock.toNanos();
             PartitionSender sender =
                     sendersOf(new Name(stream, topic), blockEndNanos).senderOf(message, blockEndNanos);
-            var pending = new Pending(message, startNanos + deliveryTimeout.toNanos());
+            var pending = new PendingMessage(message, startNanos + deliveryTimeout.toNanos());
             reserve(sender.queue(), pending.bufferBytes(), blockEndNanos);
             sender.add(pending);
             if (shared.threads().isShutdown()) {
@@ -82,13 +82,13 @@ public final class Producer implements AutoCloseable {
         }
     }
 
-    private TopicSenders sendersOf(Name name, long deadlineNanos) {
-        TopicSenders known = topics.get(name);
+    private TopicProducer sendersOf(Name name, long deadlineNanos) {
+        TopicProducer known = topics.get(name);
         if (known != null) {
             return known;
         }
-        var senders = new TopicSenders(shared, Connection.topicPath(name.stream(), name.topic()));
-        senders.lookUp(deadlineNanos);
+        var senders = new TopicProducer(shared, ClientContext.topicPath(name.stream(), name.topic()));
+        senders.fetchMetadata(deadlineNanos);
         return topics.computeIfAbsent(name, first -> senders);
     }
 
@@ -137,7 +137,7 @@ public final class Producer implements AutoCloseable {
     }
 
     private Duration longestDelivery() {
-        return deliveryTimeout.plus(shared.connection().requestTimeout().multipliedBy(2));
+        return deliveryTimeout.plus(shared.context().requestTimeout().multipliedBy(2));
     }
 
     private boolean awaitResults(Duration timeout) throws InterruptedException {
@@ -152,7 +152,7 @@ public final class Producer implements AutoCloseable {
     }
 
     private Stream<SendQueue> queues() {
-        return topics.values().stream().flatMap(TopicSenders::queues);
+        return topics.values().stream().flatMap(TopicProducer::queues);
     }
 
     private void abort() {
@@ -176,23 +176,23 @@ public final class Producer implements AutoCloseable {
         } finally {
             shared.threads().shutdownNow();
             abort();
-            shared.connection().closed(part);
+            shared.context().closed(resource);
         }
     }
 
     /** The settings of a producer. */
     public static final class Builder {
-        private final Connection connection;
+        private final ClientContext context;
         private int bufferBytes = 32 << 20;
         private int batchBytes = 1 << 20;
         private int requestsPerPartition = 4;
-        private Duration oneAtATime = Duration.ofSeconds(30);
+        private Duration pipeliningPause = Duration.ofSeconds(30);
         private Duration maxBlock = Duration.ofSeconds(60);
         private Duration deliveryTimeout = Duration.ofMinutes(2);
         private Durability durability = Durability.REPLICATED;
 
-        Builder(Connection connection) {
-            this.connection = connection;
+        Builder(ClientContext context) {
+            this.context = context;
         }
 
         /** The memory for messages without a receipt. A message takes about 200 bytes more than its payload, and one partition gets seven eighths. The default is 32 MiB. */
@@ -215,8 +215,8 @@ public final class Producer implements AutoCloseable {
         }
 
         /** For how long a partition has only one request under way after a failure. */
-        Builder oneAtATime(Duration time) {
-            oneAtATime = time;
+        Builder pipeliningPause(Duration time) {
+            pipeliningPause = time;
             return this;
         }
 
@@ -240,7 +240,7 @@ public final class Producer implements AutoCloseable {
 
         public Producer build() {
             var producer = new Producer(this);
-            connection.opened(producer.part);
+            context.opened(producer.resource);
             return producer;
         }
     }

@@ -22,10 +22,10 @@ public final class Reader {
 
     private static final long EMPTY_PAUSE_MILLIS = 100;
 
-    private final Connection connection;
+    private final ClientContext context;
     private final String topicPath;
     private final String query;
-    private final ReadAhead ahead;
+    private final PagePrefetcher ahead;
     private final boolean prefetches;
     private String position;
     private boolean hasCursor;
@@ -33,11 +33,11 @@ public final class Reader {
     private @Nullable Page first;
 
     private Reader(Builder settings) {
-        connection = settings.connection;
+        context = settings.context;
         topicPath = settings.topicPath;
         position = settings.position;
-        ahead = new ReadAhead(
-                connection, (cursor, pages) -> request(behind(cursor), 0, pages), settings.limit, settings.nanoClock);
+        ahead = new PagePrefetcher(
+                context, (cursor, pages) -> request(behind(cursor), 0, pages), settings.limit, settings.nanoClock);
         prefetches = settings.prefetches;
         query = "/events?payload=base64&limit=" + settings.limit + settings.partition
                 + (settings.persistedOnly ? "&visibility=persisted" : "");
@@ -76,19 +76,20 @@ public final class Reader {
     }
 
     private Page read(long endNanos) {
-        Page page = connection.call(isRetry -> attempt(isRetry, endNanos));
+        Page page = context.call(isRetry -> attempt(isRetry, endNanos));
         if (prefetches) {
-            ahead.handedOut();
+            ahead.pageDelivered();
         }
         position = behind(page.cursor());
         hasCursor = true;
         page.gaps()
-                .forEach(gap -> Connection.LOG.log(Level.WARNING, "Events are missing: " + gap + " path=" + topicPath));
+                .forEach(gap ->
+                        ClientContext.LOG.log(Level.WARNING, "Events are missing: " + gap + " path=" + topicPath));
         return page;
     }
 
     private Page attempt(boolean isRetry, long endNanos) throws IOException, InterruptedException {
-        connection.requireOpen();
+        context.requireOpen();
         if (isRetry) {
             ahead.failed();
         }
@@ -97,7 +98,7 @@ public final class Reader {
             // Without a cursor, a lost reply would move the meaning of "now".
             long leftMillis = hasCursor ? TimeUnit.NANOSECONDS.toMillis(endNanos - System.nanoTime()) : 0;
             long waitMillis = Math.max(0, Math.min(WAIT_MAX_MILLIS, leftMillis));
-            reply = ahead.begin(Reply.pagesOf(connection.send(request(position, waitMillis, ahead.pagesWanted()))));
+            reply = ahead.begin(Reply.pagesOf(context.send(request(position, waitMillis, ahead.pagesWanted()))));
         }
         Page page = null;
         try {
@@ -117,7 +118,7 @@ public final class Reader {
                 topicPath + query + "&" + from + "&wait=" + waitMillis + "ms",
                 Reply.headers(pages),
                 Body.NONE,
-                connection.requestTimeout().plusMillis(waitMillis));
+                context.requestTimeout().plusMillis(waitMillis));
     }
 
     private static String behind(String cursor) {
@@ -159,7 +160,7 @@ public final class Reader {
     public static final class Builder {
         private static final String NOW = "from=now";
 
-        private final Connection connection;
+        private final ClientContext context;
         private final String topicPath;
         private String position = "from=first";
         private String partition = "";
@@ -168,8 +169,8 @@ public final class Reader {
         private boolean prefetches = true;
         private LongSupplier nanoClock = System::nanoTime;
 
-        Builder(Connection connection, String topicPath) {
-            this.connection = connection;
+        Builder(ClientContext context, String topicPath) {
+            this.context = context;
             this.topicPath = topicPath;
         }
 

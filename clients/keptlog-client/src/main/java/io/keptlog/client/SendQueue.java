@@ -17,13 +17,13 @@ final class SendQueue {
     /** A queue grows only while it holds at most so many times the free part of the buffer, so stalled partitions leave room for the others. */
     private static final int SHARE = 7;
     /** Other queues free bytes without waking this one. */
-    private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+    private static final long CHECK_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
     private final Semaphore buffer;
     /** The oldest messages, which may have reached the server. */
-    private final Deque<Pending> exposed = new ArrayDeque<>();
+    private final Deque<PendingMessage> inFlight = new ArrayDeque<>();
 
-    private final Deque<Pending> unsent = new ArrayDeque<>();
+    private final Deque<PendingMessage> unsent = new ArrayDeque<>();
     private final AtomicLong heldBytes = new AtomicLong();
     private long unsentBytes;
     /** With so many unsent bytes, another sender starts. */
@@ -48,7 +48,7 @@ final class SendQueue {
             }
             synchronized (this) {
                 if (exceedsShare()) {
-                    TimeUnit.NANOSECONDS.timedWait(this, Math.min(leftNanos, LOOK_NANOS));
+                    TimeUnit.NANOSECONDS.timedWait(this, Math.min(leftNanos, CHECK_INTERVAL_NANOS));
                 }
             }
         }
@@ -60,7 +60,7 @@ final class SendQueue {
     }
 
     /** Returns whether the caller must start a sender. */
-    boolean add(Pending message) {
+    boolean add(PendingMessage message) {
         synchronized (this) {
             if (!aborted) {
                 unsent.add(message);
@@ -97,7 +97,7 @@ final class SendQueue {
 
     /** If this returns true, the sender must end. The last one stays while there are messages. */
     synchronized boolean senderLeaves() {
-        if (senders == 1 && !(exposed.isEmpty() && unsent.isEmpty())) {
+        if (senders == 1 && !(inFlight.isEmpty() && unsent.isEmpty())) {
             return false;
         }
         senders--;
@@ -105,45 +105,45 @@ final class SendQueue {
     }
 
     /** The oldest unsent messages, for a request: at least one if there is any. One with an idempotency key goes alone. They stay in the queue. */
-    synchronized List<Pending> expose(int messagesMax, int bytesMax) {
-        List<Pending> batch = new ArrayList<>(Math.min(messagesMax, unsent.size()));
+    synchronized List<PendingMessage> drain(int messagesMax, int bytesMax) {
+        List<PendingMessage> batch = new ArrayList<>(Math.min(messagesMax, unsent.size()));
         long bytes = 0;
         boolean alone = false;
         while (!alone && batch.size() < messagesMax && !unsent.isEmpty()) {
-            Pending message = unsent.getFirst();
+            PendingMessage message = unsent.getFirst();
             alone = message.idempotencyKey != null;
             if (!batch.isEmpty() && (alone || bytes + message.bodyBytes() > bytesMax)) {
                 break;
             }
             bytes += message.bodyBytes();
             batch.add(message);
-            exposed.add(unsent.remove());
+            inFlight.add(unsent.remove());
         }
         unsentBytes -= bytes;
         return batch;
     }
 
     /** The server has not stored so many of the newest exposed messages. */
-    synchronized void unexpose(int count) {
-        for (int i = 0; i < count && !exposed.isEmpty(); i++) {
-            unsent.addFirst(exposed.removeLast());
+    synchronized void requeue(int count) {
+        for (int i = 0; i < count && !inFlight.isEmpty(); i++) {
+            unsent.addFirst(inFlight.removeLast());
             unsentBytes += unsent.getFirst().bodyBytes();
         }
     }
 
-    synchronized int exposed() {
-        return exposed.size();
+    synchronized int inFlight() {
+        return inFlight.size();
     }
 
     /** How many of the oldest messages are past their deadline. */
     synchronized int expired(long nowNanos) {
-        int count = expired(exposed, nowNanos);
-        return count < exposed.size() ? count : count + expired(unsent, nowNanos);
+        int count = expired(inFlight, nowNanos);
+        return count < inFlight.size() ? count : count + expired(unsent, nowNanos);
     }
 
-    private static int expired(Deque<Pending> messages, long nowNanos) {
+    private static int expired(Deque<PendingMessage> messages, long nowNanos) {
         int count = 0;
-        for (Pending message : messages) {
+        for (PendingMessage message : messages) {
             if (nowNanos - message.deadlineNanos < 0) {
                 break;
             }
@@ -154,9 +154,9 @@ final class SendQueue {
 
     /** Confirms the exposed messages but the {@code later} newest. The last of them is the one before {@code endOffset}, or that is -1. */
     void confirm(int later, Receipt.Batch receipt, long endOffset) {
-        List<Pending> done;
+        List<PendingMessage> done;
         synchronized (this) {
-            done = remove(Math.max(0, exposed.size() - later));
+            done = remove(Math.max(0, inFlight.size() - later));
         }
         for (int i = 0; i < done.size(); i++) {
             done.get(i).future.complete(new Receipt(receipt, endOffset < 0 ? -1 : endOffset - done.size() + i));
@@ -167,9 +167,9 @@ final class SendQueue {
     /** Fails the oldest messages: those that are exposed as unknown, the others as not stored. */
     void fail(int count, KeptlogException why) {
         int unknown;
-        List<Pending> done;
+        List<PendingMessage> done;
         synchronized (this) {
-            unknown = exposed.size();
+            unknown = inFlight.size();
             done = remove(count);
         }
         var maybe = new SendException(SendException.Outcome.UNKNOWN, why);
@@ -190,12 +190,12 @@ final class SendQueue {
                 new KeptlogException("closed", 0, "The producer was closed before it had a receipt.", null));
     }
 
-    private List<Pending> remove(int count) {
-        int removable = Math.min(count, exposed.size() + unsent.size());
-        List<Pending> removed = new ArrayList<>(removable);
+    private List<PendingMessage> remove(int count) {
+        int removable = Math.min(count, inFlight.size() + unsent.size());
+        List<PendingMessage> removed = new ArrayList<>(removable);
         int bytes = 0;
         while (removed.size() < removable) {
-            Pending message = exposed.poll();
+            PendingMessage message = inFlight.poll();
             if (message == null) {
                 message = unsent.remove();
                 unsentBytes -= message.bodyBytes();

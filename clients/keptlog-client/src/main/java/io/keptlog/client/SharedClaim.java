@@ -24,35 +24,35 @@ final class SharedClaim {
     final Claim claim;
     final Lease lease;
     /** How many threads it can keep busy. */
-    final int width;
+    final int parallelism;
 
-    private final Pace pace;
+    private final PrefetchSizer prefetchSizer;
     private final WorkerListener listener;
     private final long startNanos = System.nanoTime();
     /** Held during the requests, because the server takes the acknowledgements of a key only in order. */
     private final Lock settling = new ReentrantLock();
 
     // Guarded by this object's monitor.
-    private final Lanes lanes;
+    private final OrderingGroups groups;
     private final List<Event> done = new ArrayList<>();
-    private final List<Event> untouched = new ArrayList<>();
+    private final List<Event> notStarted = new ArrayList<>();
     private State state = State.OPEN;
     private int members = 1;
     private @Nullable Future<?> limit;
 
     private enum State {
         OPEN,
-        CUT_SHORT,
+        ABORTED,
         ALL_DONE
     }
 
-    SharedClaim(Claim claim, Lease lease, Pace pace, WorkerListener listener) {
+    SharedClaim(Claim claim, Lease lease, PrefetchSizer prefetchSizer, WorkerListener listener) {
         this.claim = claim;
         this.lease = lease;
-        this.pace = pace;
+        this.prefetchSizer = prefetchSizer;
         this.listener = listener;
-        lanes = new Lanes(claim.events, claim.order);
-        width = lanes.width();
+        groups = new OrderingGroups(claim.events, claim.order);
+        parallelism = groups.parallelism();
     }
 
     /** @param timeUp calls {@link #timeUp} after {@link #HOLD_MAX} */
@@ -62,7 +62,7 @@ final class SharedClaim {
 
     /** Whether a further thread would find an event. Once false, it stays so: a member goes on with the lane that it has freed. */
     synchronized boolean needsHelp() {
-        return lanes.width() > 0;
+        return groups.parallelism() > 0;
     }
 
     /** If it returns true, the calling thread is a member, and must {@link #work}. */
@@ -82,7 +82,9 @@ final class SharedClaim {
             throws InterruptedException {
         boolean left = false;
         try {
-            for (int index = next(Lanes.NONE, mayStart); index != Lanes.NONE; index = next(index, mayStart)) {
+            for (int index = next(OrderingGroups.NONE, mayStart);
+                    index != OrderingGroups.NONE;
+                    index = next(index, mayStart)) {
                 Event event = claim.events.get(index);
                 Lease.Result result = lease.call(handler, List.of(event), timeout);
                 if (!result.isDone()) {
@@ -92,7 +94,7 @@ final class SharedClaim {
                 }
             }
             State ended = leaveIfOpen();
-            left = ended != State.CUT_SHORT;
+            left = ended != State.ABORTED;
             if (!left) {
                 handled.run();
                 settle();
@@ -100,22 +102,22 @@ final class SharedClaim {
             return ended == State.ALL_DONE;
         } finally {
             if (!left) {
-                leaveCutShort();
+                leaveAborted();
             }
         }
     }
 
     private synchronized int next(int finished, BooleanSupplier mayStart) {
-        if (finished != Lanes.NONE) {
+        if (finished != OrderingGroups.NONE) {
             done.add(claim.events.get(finished));
-            lanes.done(finished);
+            groups.done(finished);
         }
         // The timer can be late, for example when the whole process was frozen.
         if (done.size() < claim.events.size()
                 && (!mayStart.getAsBoolean() || System.nanoTime() - startNanos > HOLD_MAX.toNanos())) {
-            cutShort();
+            abort();
         }
-        return lanes.start();
+        return groups.start();
     }
 
     private synchronized State leaveIfOpen() {
@@ -125,23 +127,23 @@ final class SharedClaim {
         return state;
     }
 
-    private synchronized void leaveCutShort() {
-        cutShort();
+    private synchronized void leaveAborted() {
+        abort();
         if (--members == 0) {
             lease.close();
         }
     }
 
-    private synchronized void cutShort() {
+    private synchronized void abort() {
         if (state == State.OPEN) {
-            untouched.addAll(lanes.takeRest());
-            end(State.CUT_SHORT);
+            notStarted.addAll(groups.takeRest());
+            end(State.ABORTED);
         }
     }
 
     private synchronized void end(State how) {
         state = how;
-        pace.handled(done.size(), how == State.ALL_DONE, System.nanoTime() - startNanos);
+        prefetchSizer.handled(done.size(), how == State.ALL_DONE, System.nanoTime() - startNanos);
         if (limit != null) {
             limit.cancel(false);
         }
@@ -153,7 +155,7 @@ final class SharedClaim {
             if (state != State.OPEN) {
                 return;
             }
-            cutShort();
+            abort();
         }
         settle();
     }
@@ -161,9 +163,9 @@ final class SharedClaim {
     /** @param failure null if the event did not get its chance */
     private void notDone(Event event, @Nullable Throwable failure) throws InterruptedException {
         synchronized (this) {
-            cutShort();
+            abort();
             if (failure == null) {
-                untouched.add(event);
+                notStarted.add(event);
             }
         }
         // First, so that the server does not count dead letters as a row if there were successes between them.
@@ -182,7 +184,7 @@ final class SharedClaim {
         settling.lockInterruptibly();
         try {
             claim.acknowledge(take(done));
-            claim.giveBack(take(untouched));
+            claim.returnEvents(take(notStarted));
         } finally {
             settling.unlock();
         }

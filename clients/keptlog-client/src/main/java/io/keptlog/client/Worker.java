@@ -40,9 +40,9 @@ public final class Worker implements AutoCloseable {
 
     private static final int BATCH_EVENTS = 100;
 
-    private final Connection connection;
+    private final ClientContext context;
     private final String groupPath;
-    private final Claims claims;
+    private final ClaimFetcher claims;
     private final BatchHandler handler;
     private final boolean inBatches;
     private final boolean prefetches;
@@ -53,24 +53,24 @@ public final class Worker implements AutoCloseable {
     private final ExecutorService pool;
     private final ScheduledThreadPoolExecutor timer;
     private final ThreadPoolExecutor extensions;
-    private final Turns turns = new Turns();
-    private final Pace pace = new Pace();
-    private final Sharing sharing = new Sharing();
+    private final WorkerGate gate = new WorkerGate();
+    private final PrefetchSizer prefetchSizer = new PrefetchSizer();
+    private final WorkSharing sharing = new WorkSharing();
     private final AtomicInteger running;
-    private final Connection.Part part = new Connection.Part(true, this::stop, this::close);
+    private final ClientContext.Resource resource = new ClientContext.Resource(true, this::stop, this::close);
     private final Set<Lease> leases = ConcurrentHashMap.newKeySet();
     private final CountDownLatch stopping = new CountDownLatch(1);
     private final CompletableFuture<Void> termination = new CompletableFuture<>();
-    private final Outage outage;
+    private final OutageNotifier outage;
     private final AtomicReference<@Nullable Throwable> fatal = new AtomicReference<>();
 
     private Worker(Builder settings, BatchHandler handler, boolean inBatches) {
         this.handler = handler;
         this.inBatches = inBatches;
-        connection = settings.connection;
+        context = settings.context;
         groupPath = settings.groupPath;
         listener = settings.listener;
-        outage = new Outage(listener, this::stopForDefect);
+        outage = new OutageNotifier(listener, this::stopForBug);
         handlerTimeout = settings.handlerTimeout;
         shutdownTimeout = settings.shutdownTimeout;
         int maxMessages = Objects.requireNonNullElse(settings.maxMessages, inBatches ? BATCH_EVENTS : 1);
@@ -81,9 +81,9 @@ public final class Worker implements AutoCloseable {
                 settings.groupOptions.isEmpty()
                         ? Map.of("name", settings.group)
                         : Map.of("name", settings.group, "options", settings.groupOptions),
-                connection.requestTimeout());
+                context.requestTimeout());
         String parameters = "&max_messages=" + maxMessages + settings.lease + settings.partition;
-        claims = new Claims(connection, groupPath, parameters, createGroup, listener);
+        claims = new ClaimFetcher(context, groupPath, parameters, createGroup, listener);
         threads = settings.threadFactory == null
                 ? new NamedThreads("keptlog-worker-" + settings.group, false)
                 : new NamedThreads(settings.threadFactory);
@@ -116,21 +116,21 @@ public final class Worker implements AutoCloseable {
     private void run() {
         try {
             var backoff = new Backoff();
-            while (turns.begin()) {
+            while (gate.begin()) {
                 long pauseMillis;
                 try {
-                    pauseMillis = takeTurn(backoff);
+                    pauseMillis = claimAndHandle(backoff);
                 } finally {
-                    turns.end();
+                    gate.end();
                 }
                 var unused = stopping.await(pauseMillis, TimeUnit.MILLISECONDS);
             }
         } catch (InterruptedException shutDown) {
             Thread.currentThread().interrupt();
         } catch (RuntimeException | Error e) {
-            stopForDefect(e);
+            stopForBug(e);
         } finally {
-            turns.share();
+            gate.endExclusive();
             if (running.decrementAndGet() == 0) {
                 terminate();
             }
@@ -146,7 +146,7 @@ public final class Worker implements AutoCloseable {
     }
 
     /** Goes from claim to claim while each request can acknowledge the one before. Returns the pause before the next turn. */
-    private long takeTurn(Backoff backoff) throws InterruptedException {
+    private long claimAndHandle(Backoff backoff) throws InterruptedException {
         try {
             SharedClaim joined = sharing.join();
             Done done = joined == null ? null : work(joined);
@@ -160,18 +160,20 @@ public final class Worker implements AutoCloseable {
                 backoff.reset();
                 claim.gaps.forEach(listener::onGap);
                 if (claim.events.isEmpty()) {
-                    pace.reset();
-                    turns.share();
+                    prefetchSizer.reset();
+                    gate.endExclusive();
                     listener.onIdle();
                     // A server that shuts down answers at once.
-                    return System.nanoTime() - startNanos < Claims.WAIT.toNanos() / 2 ? backoff.nextMillis(null) : 0;
+                    return System.nanoTime() - startNanos < ClaimFetcher.WAIT.toNanos() / 2
+                            ? backoff.nextMillis(null)
+                            : 0;
                 }
                 done = handle(claim);
             }
             return 0;
         } catch (IOException e) {
-            pace.reset();
-            turns.share();
+            prefetchSizer.reset();
+            gate.endExclusive();
             if (isFinal(e)) {
                 stopFor(KeptlogException.of(e));
             } else {
@@ -183,11 +185,11 @@ public final class Worker implements AutoCloseable {
         }
     }
 
-    /** As {@link Claims#next}. A worker that must hold still, or has enough, only acknowledges. */
+    /** As {@link ClaimFetcher#next}. A worker that must hold still, or has enough, only acknowledges. */
     private @Nullable Claim claimAfter(@Nullable Done done) throws IOException, InterruptedException {
         try (done) {
-            if (turns.mayStart() && (done == null || sharing.claimAgain())) {
-                return claims.next(done == null ? null : done.claim, prefetches ? pace.events() - 1 : 0);
+            if (gate.mayStart() && (done == null || sharing.claimAgain())) {
+                return claims.next(done == null ? null : done.claim, prefetches ? prefetchSizer.events() - 1 : 0);
             }
             if (done != null) {
                 done.claim.acknowledge(done.claim.events);
@@ -198,10 +200,10 @@ public final class Worker implements AutoCloseable {
 
     /** Returns null if this thread has nothing left to acknowledge. */
     private @Nullable Done handle(Claim claim) throws InterruptedException {
-        var lease = new Lease(connection, timer, extensions, outage, turns::abandon, claim.path, claim.leaseMillis);
+        var lease = new Lease(context, timer, extensions, outage, gate::abandon, claim.path, claim.leaseMillis);
         lease.start(leases);
         if (prefetches && claim.events.size() > 1) {
-            var shared = new SharedClaim(claim, lease, pace, listener);
+            var shared = new SharedClaim(claim, lease, prefetchSizer, listener);
             shared.limitBy(timer.schedule(
                     () -> extensions.execute(() -> timeUp(shared)),
                     SharedClaim.HOLD_MAX.toNanos(),
@@ -225,15 +227,15 @@ public final class Worker implements AutoCloseable {
     private boolean deliver(Claim claim, Lease lease) throws InterruptedException {
         var delivery = new Delivery(claim, lease, inBatches);
         long startNanos = System.nanoTime();
-        if (turns.beginHandling(claim.followsExpiredLease)) {
+        if (gate.beginHandling(claim.followsExpiredLease)) {
             try {
-                delivery.handle(handler, handlerTimeout, turns::mayStart);
+                delivery.handle(handler, handlerTimeout, gate::mayStart);
             } finally {
-                turns.endHandling();
+                gate.endHandling();
             }
         }
         boolean allDone = delivery.done() == claim.events.size();
-        pace.handled(delivery.done(), allDone, System.nanoTime() - startNanos);
+        prefetchSizer.handled(delivery.done(), allDone, System.nanoTime() - startNanos);
         if (!allDone) {
             delivery.settle(listener);
         }
@@ -241,12 +243,12 @@ public final class Worker implements AutoCloseable {
     }
 
     private @Nullable Done work(SharedClaim shared) throws InterruptedException {
-        boolean allowed = turns.beginHandling(false);
+        boolean allowed = gate.beginHandling(false);
         try {
-            boolean last = shared.work(handler, handlerTimeout, () -> allowed && turns.mayStart(), turns::endHandling);
+            boolean last = shared.work(handler, handlerTimeout, () -> allowed && gate.mayStart(), gate::endHandling);
             return last ? new Done(shared.claim, shared.lease) : null;
         } finally {
-            turns.endHandling();
+            gate.endHandling();
         }
     }
 
@@ -256,12 +258,12 @@ public final class Worker implements AutoCloseable {
         } catch (InterruptedException shutDown) {
             Thread.currentThread().interrupt();
         } catch (RuntimeException | Error e) {
-            stopForDefect(e);
+            stopForBug(e);
         }
     }
 
-    private void stopForDefect(Throwable defect) {
-        stopFor(new KeptlogException("client_error", 0, defect.toString(), defect));
+    private void stopForBug(Throwable bug) {
+        stopFor(new KeptlogException("client_error", 0, bug.toString(), bug));
     }
 
     private void stopFor(KeptlogException why) {
@@ -274,7 +276,7 @@ public final class Worker implements AutoCloseable {
     private void terminate() {
         timer.shutdownNow();
         extensions.shutdownNow();
-        connection.closed(part);
+        context.closed(resource);
         Throwable failure = fatal.get();
         if (failure == null) {
             termination.complete(null);
@@ -296,7 +298,7 @@ public final class Worker implements AutoCloseable {
     /** Starts no more handlers, and returns at once. Running handlers finish; events that were claimed but not started are given back. */
     public void stop() {
         stopping.countDown();
-        turns.stop();
+        gate.stop();
     }
 
     /**
@@ -304,17 +306,17 @@ public final class Worker implements AutoCloseable {
      * given back. The other workers of the group go on.
      */
     public void pause() {
-        turns.setPaused(true);
+        gate.setPaused(true);
     }
 
     /** Ends a {@link #pause}. It does not resume a group that is paused on the server; see {@link GroupInfo#isPaused}. */
     public void resume() {
-        turns.setPaused(false);
+        gate.setPaused(false);
     }
 
     /** True between {@link #pause} and {@link #resume}. */
     public boolean isPaused() {
-        return turns.isPaused();
+        return gate.isPaused();
     }
 
     /**
@@ -331,7 +333,7 @@ public final class Worker implements AutoCloseable {
             if (!pool.awaitTermination(shutdownTimeout.toNanos(), TimeUnit.NANOSECONDS)) {
                 cancelHandlers();
                 if (!pool.awaitTermination(GRACE.toNanos(), TimeUnit.NANOSECONDS)) {
-                    Connection.LOG.log(
+                    ClientContext.LOG.log(
                             Level.WARNING,
                             "A worker did not end in time. Its events come again when their leases end: path="
                                     + groupPath);
@@ -352,7 +354,7 @@ public final class Worker implements AutoCloseable {
 
     /** The settings of a worker. */
     public static final class Builder {
-        private final Connection connection;
+        private final ClientContext context;
         private final String topicPath;
         private final String groupPath;
         private final String group;
@@ -366,10 +368,10 @@ public final class Worker implements AutoCloseable {
         private Duration shutdownTimeout = Duration.ofSeconds(30);
         private WorkerListener listener = new WorkerListener() {};
 
-        Builder(Connection connection, String stream, String topic, String group) {
-            this.connection = connection;
-            this.topicPath = Connection.topicPath(stream, topic);
-            this.groupPath = Connection.groupPath(stream, topic, group);
+        Builder(ClientContext context, String stream, String topic, String group) {
+            this.context = context;
+            this.topicPath = ClientContext.topicPath(stream, topic);
+            this.groupPath = ClientContext.groupPath(stream, topic, group);
             this.group = group;
         }
 
@@ -445,7 +447,7 @@ public final class Worker implements AutoCloseable {
         }
 
         private Worker run(Worker worker) {
-            connection.opened(worker.part);
+            context.opened(worker.resource);
             try {
                 worker.timer.prestartCoreThread();
                 for (int i = 0; i < concurrency; i++) {

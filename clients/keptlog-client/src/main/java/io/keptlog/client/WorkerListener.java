@@ -8,7 +8,7 @@ import java.util.List;
 public interface WorkerListener {
     /** Events were gone before the group could handle them. */
     default void onGap(Gap gap) {
-        Connection.LOG.log(Level.WARNING, "Events are missing: " + gap);
+        ClientContext.LOG.log(Level.WARNING, "Events are missing: " + gap);
     }
 
     /**
@@ -16,13 +16,13 @@ public interface WorkerListener {
      * whole batch has failed, this is its first event.
      */
     default void onFailure(Event event, Throwable failure) {
-        Connection.LOG.log(
+        ClientContext.LOG.log(
                 Level.WARNING, "The handler failed: " + event + " delivery=" + event.deliveryCount(), failure);
     }
 
     /** The server has not confirmed the results of these events, for example because another worker has them now. They may come again. */
     default void onUnconfirmed(List<Event> events, KeptlogException why) {
-        Connection.LOG.log(
+        ClientContext.LOG.log(
                 Level.WARNING,
                 "Events may be delivered again: first=" + events.get(0) + " events=" + events.size() + ": "
                         + why.getMessage());
@@ -33,17 +33,17 @@ public interface WorkerListener {
 
     /** Claims or extensions of leases have begun to fail. The worker keeps trying. Its handlers go on, but others may get their events. */
     default void onOutage(KeptlogException why) {
-        Connection.LOG.log(
+        ClientContext.LOG.log(
                 Level.WARNING, "Cannot claim events or extend their leases, and retrying: " + why.getMessage());
     }
 
     /** Claims or extensions work again after an outage. */
     default void onRecovery() {
-        Connection.LOG.log(Level.INFO, "Claiming events again.");
+        ClientContext.LOG.log(Level.INFO, "Claiming events again.");
     }
 
     /** The server refuses this worker for good, for example for lack of a permission, so the worker stops. */
     default void onFatal(KeptlogException why) {
-        Connection.LOG.log(Level.ERROR, "The worker stops: " + why.getMessage());
+        ClientContext.LOG.log(Level.ERROR, "The worker stops: " + why.getMessage());
     }
 }

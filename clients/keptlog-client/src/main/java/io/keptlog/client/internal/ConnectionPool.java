@@ -83,7 +83,8 @@ final class ConnectionPool implements AutoCloseable {
             }
         }
         Duration left = reused == null ? timeout : Duration.ofNanos(Math.max(0, deadlineNanos - System.nanoTime()));
-        return exchange(connect(server, shorter(left, CONNECT_TIMEOUT), deadlineNanos), request, authorization, timeout);
+        return exchange(
+                connect(server, shorter(left, CONNECT_TIMEOUT), deadlineNanos), request, authorization, timeout);
     }
 
     private Answer exchange(Entry entry, Request request, @Nullable String authorization, Duration timeout)

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Each request makes one attempt and does not wait for events, so all of this can be dropped at any time, and a reader needs no closing. For the
  * reader's thread.
  */
-final class ReadAhead {
+final class PagePrefetcher {
     /** An older page is read again, because its events may have been deleted since, or the permission to read them withdrawn. */
     private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(1);
     /** One reply has as many pages as the application handles in this time. */
@@ -34,22 +34,22 @@ final class ReadAhead {
     /** The server may have ended such a page because of its size. */
     private static final int FULL_PAGE_BYTES = 1 << 20;
 
-    private final Connection connection;
+    private final ClientContext context;
     private final Requests requests;
     private final int limit;
     private final LongSupplier nanoClock;
     private final Deque<Reply> pages = new ArrayDeque<>();
     private long arrivedNanos;
-    private @Nullable Fetch underWay;
+    private @Nullable Fetch inFlight;
     /** So many pages arrive in {@link #TRANSFER_NANOS}, judging by the last reply. */
-    private long pagesOfNetwork = PAGES_MAX;
+    private long pagesPerTransfer = PAGES_MAX;
 
     /** The pages that the application has finished since the last reply, and the time that it took for them. */
     private int handled;
 
     private long handlingNanos;
     private boolean isHandling;
-    private long handedOutNanos;
+    private long deliveredNanos;
 
     interface Requests {
         Request behind(String cursor, int pages);
@@ -62,17 +62,17 @@ final class ReadAhead {
     private record Fetched(List<Reply> pages, @Nullable IOException failure, long arrivedNanos) {}
 
     /** @param limit the events of a full page */
-    ReadAhead(Connection connection, Requests requests, int limit, LongSupplier nanoClock) {
-        this.connection = connection;
+    PagePrefetcher(ClientContext context, Requests requests, int limit, LongSupplier nanoClock) {
+        this.context = context;
         this.requests = requests;
         this.limit = limit;
         this.nanoClock = nanoClock;
     }
 
     /** The application has got a page. */
-    void handedOut() {
+    void pageDelivered() {
         isHandling = true;
-        handedOutNanos = nanoClock.getAsLong();
+        deliveredNanos = nanoClock.getAsLong();
     }
 
     /**
@@ -86,16 +86,16 @@ final class ReadAhead {
         if (isHandling) {
             isHandling = false;
             handled++;
-            handlingNanos += nanoClock.getAsLong() - handedOutNanos;
+            handlingNanos += nanoClock.getAsLong() - deliveredNanos;
         }
         if (!pages.isEmpty() && !isFresh(arrivedNanos)) {
             drop();
         }
-        Fetch begun = underWay;
+        Fetch begun = inFlight;
         if (!pages.isEmpty() || begun == null) {
             return pages.poll();
         }
-        underWay = null;
+        inFlight = null;
         return await(begun);
     }
 
@@ -105,7 +105,7 @@ final class ReadAhead {
         try {
             String nextCursor =
                     begun.result().isDone() ? "" : begun.nextCursor().get();
-            if (!nextCursor.isEmpty() && keepsPace()) {
+            if (!nextCursor.isEmpty() && isConsumerFast()) {
                 early = start(nextCursor);
             }
             fetched = begun.result().get();
@@ -113,7 +113,7 @@ final class ReadAhead {
             // If the cause lasts, the reader's own attempt meets it.
             return null;
         }
-        pagesOfNetwork =
+        pagesPerTransfer =
                 fetched.pages().size() * TRANSFER_NANOS / Math.max(1, fetched.arrivedNanos() - begun.begunNanos());
         if (!isFresh(fetched.arrivedNanos())) {
             return null;
@@ -130,7 +130,7 @@ final class ReadAhead {
 
     /** How many pages the next reply should have. */
     int pagesWanted() {
-        long inTime = Math.min(pagesOfNetwork, handled * REPLY_NANOS / Math.max(1, handlingNanos));
+        long inTime = Math.min(pagesPerTransfer, handled * REPLY_NANOS / Math.max(1, handlingNanos));
         return (int) Math.max(1, Math.min(inTime, Math.min(PAGES_MAX, PAGES_GROWTH * handled)));
     }
 
@@ -140,7 +140,7 @@ final class ReadAhead {
     }
 
     /** An application that reads one page, or takes its time, would not use the next one. */
-    private boolean keepsPace() {
+    private boolean isConsumerFast() {
         return handled > 0 && handlingNanos / handled < FRESH_NANOS;
     }
 
@@ -148,9 +148,9 @@ final class ReadAhead {
         Reply last = reply.get(reply.size() - 1);
         // No checksum covers a header, and the body may have come from another broker.
         if (early != null && early.cursor().equals(last.cursor())) {
-            underWay = early;
-        } else if (keepsPace() && (last.eventCount() >= limit || last.lengthBytes() >= FULL_PAGE_BYTES)) {
-            underWay = start(last.cursor());
+            inFlight = early;
+        } else if (isConsumerFast() && (last.eventCount() >= limit || last.lengthBytes() >= FULL_PAGE_BYTES)) {
+            inFlight = start(last.cursor());
         }
         handled = 0;
         handlingNanos = 0;
@@ -164,12 +164,12 @@ final class ReadAhead {
         Request request = requests.behind(cursor, pagesWanted())
                 .withOnHead(head -> nextCursor.complete(String.join("", head.header("Keptlog-Cursor"))));
         return new Fetch(
-                cursor, nanoClock.getAsLong(), nextCursor, connection.inBackground(() -> fetch(request, nextCursor)));
+                cursor, nanoClock.getAsLong(), nextCursor, context.inBackground(() -> fetch(request, nextCursor)));
     }
 
     private Fetched fetch(Request request, CompletableFuture<String> nextCursor) throws InterruptedException {
         try {
-            return new Fetched(Reply.pagesOf(connection.send(request)), null, nanoClock.getAsLong());
+            return new Fetched(Reply.pagesOf(context.send(request)), null, nanoClock.getAsLong());
         } catch (IOException e) {
             return new Fetched(List.of(), e, nanoClock.getAsLong());
         } finally {
@@ -179,11 +179,11 @@ final class ReadAhead {
 
     /** The next reply has one page, because the last one may have been too long for its timeout. */
     void failed() {
-        pagesOfNetwork = 1;
+        pagesPerTransfer = 1;
     }
 
     void drop() {
         pages.clear();
-        underWay = null;
+        inFlight = null;
     }
 }

@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
 /** A batch that may have reached the server, and what is known about it. The lock of its {@link PartitionSender} guards it. */
-final class Flight {
-    final List<Pending> batch;
+final class InFlightBatch {
+    final List<PendingMessage> batch;
     /** Whether an earlier attempt may have been stored, or may still arrive. */
     boolean inDoubt;
     /** Of the last attempt; null while that is under way, and while the batch waits for its next one. */
@@ -24,23 +24,24 @@ final class Flight {
      *
      * @param follows whether the batch before it had no confirmation yet
      */
-    record Attempt(Flight flight, String target, Map<String, String> headers, Duration timeout, boolean follows) {}
+    record Attempt(
+            InFlightBatch flight, String target, Map<String, String> headers, Duration timeout, boolean follows) {}
 
     /**
      * How an attempt has ended.
      *
-     * @param askedNanos the System.nanoTime at which it began
+     * @param sentNanos the System.nanoTime at which it began
      * @param answer null if none came
      * @param failure null if there is a confirmation; an IOException unless the client itself has failed
      */
     record Result(
             Attempt attempt,
-            long askedNanos,
+            long sentNanos,
             @Nullable Answer answer,
             JsonNode confirmation,
             @Nullable Throwable failure) {
         boolean changedNothing() {
-            return failure instanceof IOException known && Connection.changedNothing(known);
+            return failure instanceof IOException known && ClientContext.changedNothing(known);
         }
 
         boolean wasTurnedAway() {
@@ -48,19 +49,19 @@ final class Flight {
         }
     }
 
-    Flight(List<Pending> batch) {
+    InFlightBatch(List<PendingMessage> batch) {
         this.batch = batch;
     }
 
-    Pending first() {
+    PendingMessage first() {
         return batch.get(0);
     }
 
-    Pending last() {
+    PendingMessage last() {
         return batch.get(batch.size() - 1);
     }
 
-    boolean isNumbered() {
+    boolean hasSequence() {
         return first().idempotencyKey == null;
     }
 

@@ -11,7 +11,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** Which events of a claim may start. Those that the group's order ties together form a lane, and run one after the other. Not thread-safe. */
-final class Lanes {
+final class OrderingGroups {
     static final int NONE = -1;
 
     private final List<Event> events;
@@ -22,13 +22,13 @@ final class Lanes {
     private final BitSet started = new BitSet();
 
     /** @param order the group's option. Any other than {@code key} and {@code none} makes one lane */
-    Lanes(List<Event> events, String order) {
+    OrderingGroups(List<Event> events, String order) {
         this.events = events;
         successors = new int[events.size()];
-        Map<Object, Integer> lastOfLane = new HashMap<>();
+        Map<Object, Integer> lastOfGroup = new HashMap<>();
         for (int index = 0; index < events.size(); index++) {
-            Object lane = lane(events.get(index), order);
-            Integer before = lane == null ? null : lastOfLane.put(lane, index);
+            Object group = group(events.get(index), order);
+            Integer before = group == null ? null : lastOfGroup.put(group, index);
             if (before == null) {
                 ready.set(index);
             } else {
@@ -37,7 +37,7 @@ final class Lanes {
         }
     }
 
-    private static @Nullable Object lane(Event event, String order) {
+    private static @Nullable Object group(Event event, String order) {
         byte[] key = event.keyBytes();
         return switch (order) {
             case "key" -> key == null ? null : ByteBuffer.wrap(key);
@@ -47,7 +47,7 @@ final class Lanes {
     }
 
     /** How many events could start now. */
-    int width() {
+    int parallelism() {
         return ready.cardinality();
     }
 

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * Decides whether an idle thread of a worker joins the claim of another, waits for one that is under way, or claims itself. It waits only if that
  * claim is likely to have work for it, judging by the last one. So with slow or rare jobs, every thread claims for itself. Thread-safe.
  */
-final class Sharing {
+final class WorkSharing {
     /** So many claims may be on offer or under way before a thread rather helps than adds another. They bridge the time of a request. */
     private static final int CLAIMS_AHEAD = 2;
 
@@ -85,7 +85,7 @@ final class Sharing {
         try {
             if (claiming.remove(Thread.currentThread())) {
                 offered.removeIf(old -> !old.needsHelp());
-                helpers = shared == null ? 0 : shared.width - 1;
+                helpers = shared == null ? 0 : shared.parallelism - 1;
                 if (shared != null && helpers > 0) {
                     offered.add(shared);
                 }

@@ -4,7 +4,7 @@ package io.keptlog.client;
 import java.time.Duration;
 
 /** How many events a worker with the default settings claims at once: as many as it has just handled in {@link #CLAIM_TIME}. Thread-safe. */
-final class Pace {
+final class PrefetchSizer {
     static final Duration CLAIM_TIME = Duration.ofMillis(20);
     private static final int EVENTS_MAX = 1_000;
 

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * Decides when the threads of one worker may claim and handle events: not while it is paused or stopped, and only one of them while it has an
  * event whose lease had run out. That event may have killed its last worker, and must not take others along again. Thread-safe.
  */
-final class Turns {
+final class WorkerGate {
     /** How long a thread that must run alone waits for the requests of the others. A stalled partition may hold them for minutes. */
     private static final Duration REQUESTS_MAX = Duration.ofSeconds(5);
 
@@ -24,7 +24,7 @@ final class Turns {
     private final Condition fewerBusy = lock.newCondition();
     private volatile boolean paused;
     private volatile boolean stopped;
-    private volatile @Nullable Thread alone;
+    private volatile @Nullable Thread exclusive;
     /** Threads that are between the start of a claim and its last reply. */
     private int active;
     /** Those of them that may call the handler. */
@@ -51,7 +51,7 @@ final class Turns {
 
     /** Whether this thread may call the handler once more. */
     boolean mayStart() {
-        Thread only = alone;
+        Thread only = exclusive;
         return !stopped && !paused && (only == null || only.equals(Thread.currentThread()));
     }
 
@@ -61,7 +61,7 @@ final class Turns {
      */
     boolean beginHandling(boolean mustRunAlone) throws InterruptedException {
         if (!mustRunAlone) {
-            share();
+            endExclusive();
         }
         lock.lock();
         try {
@@ -79,8 +79,8 @@ final class Turns {
     }
 
     private void awaitTheOthers() throws InterruptedException {
-        long leftNanos = alone == null ? REQUESTS_MAX.toNanos() : 0;
-        alone = Thread.currentThread();
+        long leftNanos = exclusive == null ? REQUESTS_MAX.toNanos() : 0;
+        exclusive = Thread.currentThread();
         // At its timeout a handler is abandoned, which limits this wait.
         while (!handling.isEmpty() && mayStart()) {
             fewerBusy.await();
@@ -98,16 +98,16 @@ final class Turns {
     void abandon(Thread handler) {
         changeForAll(() -> {
             handling.remove(handler);
-            if (handler.equals(alone)) {
-                alone = null;
+            if (handler.equals(exclusive)) {
+                exclusive = null;
             }
         });
     }
 
     /** Lets the other threads go on. A thread stays alone until it gets an ordinary claim or none, so that they are stopped once for a series. */
-    void share() {
-        if (Thread.currentThread().equals(alone)) {
-            change(mayClaim, () -> alone = null);
+    void endExclusive() {
+        if (Thread.currentThread().equals(exclusive)) {
+            change(mayClaim, () -> exclusive = null);
         }
     }
 

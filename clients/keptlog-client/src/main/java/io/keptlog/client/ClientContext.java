@@ -25,7 +25,7 @@ import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
 /** What the parts of one client share: the transport, its timeouts, and the list of what to close. Thread-safe. */
-final class Connection {
+final class ClientContext {
     static final System.Logger LOG = System.getLogger("io.keptlog.client");
     private static final int WARNINGS_LOGGED_MAX = 100;
     private static final Transport.Advice ADVICE = new Transport.Advice(
@@ -35,14 +35,14 @@ final class Connection {
     private final Duration requestTimeout;
     private final Duration retryTimeout;
     private final Set<String> warnings = ConcurrentHashMap.newKeySet();
-    private final Set<Part> parts = ConcurrentHashMap.newKeySet();
+    private final Set<Resource> resources = ConcurrentHashMap.newKeySet();
     private final ExecutorService background = Executors.newCachedThreadPool(new NamedThreads("keptlog-reader", true));
     private volatile boolean closed;
 
     /** Something with threads of its own. Workers close first, because their handlers may send. */
-    record Part(boolean isWorker, Runnable stop, Runnable close) {}
+    record Resource(boolean isWorker, Runnable stop, Runnable close) {}
 
-    Connection(
+    ClientContext(
             List<URI> urls,
             @Nullable SSLContext tls,
             Authenticator authenticator,
@@ -117,13 +117,13 @@ final class Connection {
                 : failure instanceof NoReply none && none.wasNotSent();
     }
 
-    void opened(Part part) {
+    void opened(Resource resource) {
         requireOpen();
-        parts.add(part);
+        resources.add(resource);
     }
 
-    void closed(Part part) {
-        parts.remove(part);
+    void closed(Resource resource) {
+        resources.remove(resource);
     }
 
     /** For a request that nobody may ever wait for. Its thread does not keep the JVM alive, and ends with the client. */
@@ -142,10 +142,10 @@ final class Connection {
     }
 
     void close() {
-        List<Part> workers = parts.stream().filter(Part::isWorker).toList();
+        List<Resource> workers = resources.stream().filter(Resource::isWorker).toList();
         workers.forEach(worker -> worker.stop().run());
         workers.forEach(worker -> worker.close().run());
-        parts.stream().filter(part -> !part.isWorker()).toList().forEach(part -> part.close()
+        resources.stream().filter(resource -> !resource.isWorker()).toList().forEach(resource -> resource.close()
                 .run());
         closed = true;
         background.shutdownNow();

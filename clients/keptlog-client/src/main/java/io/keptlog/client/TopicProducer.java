@@ -16,33 +16,34 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 
 /** Chooses the partitions of one topic's messages, and holds their senders. Thread-safe. */
-final class TopicSenders {
-    private final PartitionSender.Shared shared;
+final class TopicProducer {
+    private final PartitionSender.Settings shared;
     private final String path;
-    private final SendForm form = new SendForm();
+    private final WireFormat form = new WireFormat();
     private final Map<Integer, PartitionSender> senders = new ConcurrentHashMap<>();
     /** Messages without a key stay with one partition until a request is answered, so that they form batches. */
-    private final AtomicInteger turn =
+    private final AtomicInteger stickyPartition =
             new AtomicInteger(ThreadLocalRandom.current().nextInt());
 
     private volatile int partitions;
     private long changedNanos = System.nanoTime();
 
-    TopicSenders(PartitionSender.Shared shared, String path) {
+    TopicProducer(PartitionSender.Settings shared, String path) {
         this.shared = shared;
         this.path = path;
     }
 
     /** Asks for the number of partitions by sending no events, because a user who may only send cannot read the topic. */
-    void lookUp(long deadlineNanos) {
-        long askedNanos = System.nanoTime();
-        Answer answer = Connection.call(Retry.within(Duration.ofNanos(deadlineNanos - System.nanoTime())), isRetry -> {
-            long leftNanos = Math.max(deadlineNanos - System.nanoTime(), TimeUnit.SECONDS.toNanos(2));
-            Duration timeout = Duration.ofNanos(
-                    Math.min(leftNanos, shared.connection().requestTimeout().toNanos()));
-            return form.send(shared.connection()::send, path + "/events", shared.headers(), List.of(), timeout);
-        });
-        if (!learn(answer, askedNanos)) {
+    void fetchMetadata(long deadlineNanos) {
+        long sentNanos = System.nanoTime();
+        Answer answer =
+                ClientContext.call(Retry.within(Duration.ofNanos(deadlineNanos - System.nanoTime())), isRetry -> {
+                    long leftNanos = Math.max(deadlineNanos - System.nanoTime(), TimeUnit.SECONDS.toNanos(2));
+                    Duration timeout = Duration.ofNanos(Math.min(
+                            leftNanos, shared.context().requestTimeout().toNanos()));
+                    return form.send(shared.context()::send, path + "/events", shared.headers(), List.of(), timeout);
+                });
+        if (!updatePartitionCount(answer, sentNanos)) {
             throw new KeptlogException(
                     "http_error",
                     answer.status(),
@@ -52,13 +53,13 @@ final class TopicSenders {
     }
 
     /** A slow reply may have a number from before the last change, which would move keys back. */
-    private synchronized boolean learn(Answer answer, long askedNanos) {
+    private synchronized boolean updatePartitionCount(Answer answer, long sentNanos) {
         List<String> header = answer.header("Keptlog-Partitions-Count");
         if (header.isEmpty()) {
             return false;
         }
         int count = Integer.parseInt(header.get(0));
-        if (count > partitions || (count < partitions && askedNanos - changedNanos >= 0)) {
+        if (count > partitions || (count < partitions && sentNanos - changedNanos >= 0)) {
             partitions = count;
             changedNanos = System.nanoTime();
         }
@@ -69,7 +70,7 @@ final class TopicSenders {
     PartitionSender senderOf(Message message, long deadlineNanos) {
         int named = message.partition().orElse(0);
         if (named >= partitions) {
-            lookUp(deadlineNanos);
+            fetchMetadata(deadlineNanos);
         }
         int count = partitions;
         if (named >= count) {
@@ -79,19 +80,21 @@ final class TopicSenders {
                     "The topic has " + count + " partitions, so it has no partition " + named + ".",
                     null);
         }
-        String once = message.idempotencyKey();
-        byte[] key = message.keyBytes() == null && once != null ? once.getBytes(US_ASCII) : message.keyBytes();
+        String idempotencyKey = message.idempotencyKey();
+        byte[] key = message.keyBytes() == null && idempotencyKey != null
+                ? idempotencyKey.getBytes(US_ASCII)
+                : message.keyBytes();
         int partition = message.partition().isPresent()
                 ? named
-                : Integer.remainderUnsigned(key == null ? turn.get() : Xxh32.hash(key), count);
+                : Integer.remainderUnsigned(key == null ? stickyPartition.get() : Xxh32.hash(key), count);
         PartitionSender sender = senders.get(partition);
         return sender != null ? sender : senders.computeIfAbsent(partition, this::newSender);
     }
 
     private PartitionSender newSender(int partition) {
-        return new PartitionSender(shared, form, path, partition, (answer, askedNanos) -> {
-            var unused = learn(answer, askedNanos);
-            turn.updateAndGet(
+        return new PartitionSender(shared, form, path, partition, (answer, sentNanos) -> {
+            var unused = updatePartitionCount(answer, sentNanos);
+            stickyPartition.updateAndGet(
                     now -> Integer.remainderUnsigned(now, Math.max(1, partitions)) == partition ? now + 1 : now);
         });
     }

@@ -5,32 +5,32 @@ import java.io.IOException;
 import java.util.function.Consumer;
 
 /** Tells a worker's listener when claims and extensions begin to fail, and when they work again: once each, and in that order. Thread-safe. */
-final class Outage {
+final class OutageNotifier {
     private final WorkerListener listener;
     private final Consumer<Throwable> listenerFailed;
-    private boolean away;
+    private boolean inOutage;
 
-    Outage(WorkerListener listener, Consumer<Throwable> listenerFailed) {
+    OutageNotifier(WorkerListener listener, Consumer<Throwable> listenerFailed) {
         this.listener = listener;
         this.listenerFailed = listenerFailed;
     }
 
     synchronized void failed(IOException why) {
-        if (!away) {
-            away = true;
-            tell(() -> listener.onOutage(KeptlogException.of(why)));
+        if (!inOutage) {
+            inOutage = true;
+            callListener(() -> listener.onOutage(KeptlogException.of(why)));
         }
     }
 
     synchronized void succeeded() {
-        if (away) {
-            away = false;
-            tell(listener::onRecovery);
+        if (inOutage) {
+            inOutage = false;
+            callListener(listener::onRecovery);
         }
     }
 
     /** On a timer's thread, nobody else would see the exception. */
-    private void tell(Runnable call) {
+    private void callListener(Runnable call) {
         try {
             call.run();
         } catch (RuntimeException | Error e) {

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * Chooses the form of one topic's batches: binary, or JSON for a server before 0.2.0. Such a server would store a body of an unknown type as one event,
  * so every binary request has {@code split=records}, which it refuses. That also holds when a load balancer mixes releases. Thread-safe.
  */
-final class SendForm {
+final class WireFormat {
     /** After this time the server may have been upgraded. */
     private static final long JSON_NANOS = TimeUnit.MINUTES.toNanos(1);
 
@@ -37,7 +37,8 @@ final class SendForm {
     }
 
     /** Sends the batch, and again at once for as long as {@link #repeats} says so. */
-    Answer send(Exchange exchange, String target, Map<String, String> headers, List<Pending> batch, Duration timeout)
+    Answer send(
+            Exchange exchange, String target, Map<String, String> headers, List<PendingMessage> batch, Duration timeout)
             throws IOException, InterruptedException {
         while (true) {
             Request request = request(target, headers, batch, timeout);
@@ -53,7 +54,7 @@ final class SendForm {
         }
     }
 
-    private Request request(String target, Map<String, String> headers, List<Pending> batch, Duration timeout)
+    private Request request(String target, Map<String, String> headers, List<PendingMessage> batch, Duration timeout)
             throws IOException {
         Map<String, String> all = new HashMap<>(headers);
         if (System.nanoTime() - jsonUntilNanos < 0 || !allAreRecords(batch)) {
@@ -70,8 +71,8 @@ final class SendForm {
         return new Request("POST", path, all, compressed == null ? body : compressed, timeout);
     }
 
-    private static boolean allAreRecords(List<Pending> batch) {
-        for (Pending one : batch) {
+    private static boolean allAreRecords(List<PendingMessage> batch) {
+        for (PendingMessage one : batch) {
             if (!one.isRecord) {
                 return false;
             }

@@ -5,7 +5,7 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** A message from {@link Producer#send} to its receipt. The sending thread encodes it, so its checksum covers it from then on. */
-final class Pending {
+final class PendingMessage {
     /** About what the objects of a message take besides its bytes. */
     private static final int OVERHEAD_BYTES = 160;
 
@@ -21,7 +21,7 @@ final class Pending {
 
     final byte[] bytes;
 
-    Pending(Message message, long deadlineNanos) {
+    PendingMessage(Message message, long deadlineNanos) {
         this.deadlineNanos = deadlineNanos;
         this.idempotencyKey = message.idempotencyKey();
         this.namesPartition = message.partition().isPresent();

@@ -14,25 +14,26 @@ import org.jspecify.annotations.Nullable;
  * Asks for the claims of one worker, and acknowledges the previous claim in the same request. A server before 0.2.0 refuses that, and a prefetch
  * too, so it gets separate requests. Thread-safe.
  */
-final class Claims {
+final class ClaimFetcher {
     /** A shutdown lets a waiting claim end, because cancelling it could lose a reply and delay its events by a lease. */
     static final Duration WAIT = Duration.ofSeconds(1);
     /** After this time an older server may have been upgraded. */
-    private static final Duration PLAIN_TIME = Duration.ofMinutes(1);
+    private static final Duration FALLBACK_TIME = Duration.ofMinutes(1);
 
     private static final String PREFETCH_MAX_BYTES = "1MiB";
 
-    private final Connection connection;
+    private final ClientContext context;
     private final String groupPath;
     private final String path;
     private final Request createGroup;
     private final WorkerListener listener;
     private volatile boolean groupExisted;
-    private volatile long plainUntilNanos = System.nanoTime();
+    private volatile long fallbackUntilNanos = System.nanoTime();
 
     /** @param parameters of every claim, each behind an ampersand */
-    Claims(Connection connection, String groupPath, String parameters, Request createGroup, WorkerListener listener) {
-        this.connection = connection;
+    ClaimFetcher(
+            ClientContext context, String groupPath, String parameters, Request createGroup, WorkerListener listener) {
+        this.context = context;
         this.groupPath = groupPath;
         this.path = groupPath + "/claims?payload=base64&wait=" + WAIT.toMillis() + "ms" + parameters;
         this.createGroup = createGroup;
@@ -48,13 +49,13 @@ final class Claims {
      */
     @Nullable
     Claim next(@Nullable Claim done, int prefetch) throws IOException, InterruptedException {
-        boolean plain = System.nanoTime() - plainUntilNanos < 0;
-        if (done != null && (plain || !done.isWhole())) {
+        boolean fallback = System.nanoTime() - fallbackUntilNanos < 0;
+        if (done != null && (fallback || !done.isWhole())) {
             done.acknowledge(done.events);
             return null;
         }
         String extras = (done == null ? "" : "&ack=" + Request.encoded(done.id))
-                + (plain || prefetch == 0 ? "" : "&prefetch=" + prefetch + "&max_bytes=" + PREFETCH_MAX_BYTES);
+                + (fallback || prefetch == 0 ? "" : "&prefetch=" + prefetch + "&max_bytes=" + PREFETCH_MAX_BYTES);
         Answer answer;
         try {
             answer = send(new Request(
@@ -62,22 +63,22 @@ final class Claims {
                     path + extras,
                     Reply.headers(),
                     Body.NONE,
-                    connection.requestTimeout().plus(WAIT)));
+                    context.requestTimeout().plus(WAIT)));
         } catch (IOException e) {
             Answer refusal = e instanceof ServerRefused refused ? refused.answer() : null;
-            boolean tooNew =
+            boolean unsupported =
                     !extras.isEmpty() && refusal != null && refusal.status() == HttpURLConnection.HTTP_BAD_REQUEST;
-            if (tooNew) {
-                plainUntilNanos = System.nanoTime() + PLAIN_TIME.toNanos();
+            if (unsupported) {
+                fallbackUntilNanos = System.nanoTime() + FALLBACK_TIME.toNanos();
             }
             // Either part may have failed. Separate requests tell which.
-            if (acknowledgeIfOpen(done, refusal) || tooNew) {
+            if (acknowledgeIfOpen(done, refusal) || unsupported) {
                 return null;
             }
             throw e;
         }
         boolean unused = acknowledgeIfOpen(done, answer);
-        return new Claim(connection, groupPath, answer, listener);
+        return new Claim(context, groupPath, answer, listener);
     }
 
     /** Returns whether the answer had no receipt, so that a request was needed. */
@@ -95,15 +96,15 @@ final class Claims {
         boolean mayCreate = !groupExisted;
         Answer answer;
         try {
-            answer = connection.send(request);
+            answer = context.send(request);
         } catch (ServerRefused e) {
             if (!mayCreate
                     || !e.code().startsWith("consumer_group_")
                     || e.status() != HttpURLConnection.HTTP_NOT_FOUND) {
                 throw e;
             }
-            Admin.createIfAbsent(connection, createGroup);
-            answer = connection.send(request);
+            Admin.createIfAbsent(context, createGroup);
+            answer = context.send(request);
         }
         groupExisted = true;
         return answer;

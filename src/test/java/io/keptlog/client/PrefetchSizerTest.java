@@ -5,14 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
-class PaceTest {
-    private final Pace pace = new Pace();
+class PrefetchSizerTest {
+    private final PrefetchSizer sizer = new PrefetchSizer();
 
     private int after(int claims, long microsForAJob) {
         for (int i = 0; i < claims; i++) {
-            pace.handled(pace.events(), true, pace.events() * microsForAJob * 1_000);
+            sizer.handled(sizer.events(), true, sizer.events() * microsForAJob * 1_000);
         }
-        return pace.events();
+        return sizer.events();
     }
 
     @Test
@@ -27,11 +27,11 @@ class PaceTest {
     @Test
     void singleJobsProveLittleAndAFailureLimitsTheNextClaim() {
         for (int i = 0; i < 50; i++) {
-            pace.handled(1, true, 0);
+            sizer.handled(1, true, 0);
         }
-        assertThat(pace.events()).isEqualTo(2);
+        assertThat(sizer.events()).isEqualTo(2);
         after(50, 1);
-        pace.handled(7, false, 7_000);
-        assertThat(pace.events()).isEqualTo(7);
+        sizer.handled(7, false, 7_000);
+        assertThat(sizer.events()).isEqualTo(7);
     }
 }
