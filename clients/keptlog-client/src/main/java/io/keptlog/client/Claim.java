@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.Map;
 import tools.jackson.databind.JsonNode;
 
-/** The events of one claim, and the calls that settle them. Each call can be repeated after a lost reply. Thread-safe. */
+/** The events of one claim, and the calls that acknowledge or release them. Each call can be repeated after a lost reply. Thread-safe. */
 final class Claim {
     private static final String DELAY = "delay";
     private static final String MIN_DELAY = "min_delay";

@@ -11,8 +11,8 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks for the claims of one worker, and acknowledges the previous claim in the same request. A server before 0.2.0 refuses that, and a prefetch
- * too, so it gets separate requests. Thread-safe.
+ * Requests one worker's claims, and acknowledges the previous claim in the same request. A server before 0.2.0 supports neither that nor
+ * prefetching, so it gets separate requests. Thread-safe.
  */
 final class ClaimFetcher {
     /** A shutdown lets a waiting claim end, because cancelling it could lose a reply and delay its events by a lease. */
@@ -30,7 +30,7 @@ final class ClaimFetcher {
     private volatile boolean groupExisted;
     private volatile long fallbackUntilNanos = System.nanoTime();
 
-    /** @param parameters of every claim, each behind an ampersand */
+    /** @param parameters the query parameters of every claim request, each starting with an ampersand */
     ClaimFetcher(
             ClientContext context, String groupPath, String parameters, Request createGroup, WorkerListener listener) {
         this.context = context;
@@ -43,7 +43,7 @@ final class ClaimFetcher {
     /**
      * Waits for events.
      *
-     * @param done a claim whose events are all done. It is acknowledged, or the listener hears why not, also if this method fails
+     * @param done a claim whose events are all done. Even if this method fails, it acknowledges them or tells the listener why it could not
      * @param prefetch how many events to take beyond the first
      * @return null if nothing was claimed, but the caller should try again at once
      */
@@ -81,7 +81,7 @@ final class ClaimFetcher {
         return new Claim(context, groupPath, answer, listener);
     }
 
-    /** Returns whether the answer had no receipt, so that a request was needed. */
+    /** Acknowledges the claim in a request of its own unless the response confirms it. Returns whether that was needed. */
     private static boolean acknowledgeIfOpen(@Nullable Claim done, @Nullable Answer answer)
             throws InterruptedException {
         if (done == null || (answer != null && !answer.header("Keptlog-Ack").isEmpty())) {

@@ -39,7 +39,7 @@ final class ClientContext {
     private final ExecutorService background = Executors.newCachedThreadPool(new NamedThreads("keptlog-reader", true));
     private volatile boolean closed;
 
-    /** Something with threads of its own. Workers close first, because their handlers may send. */
+    /** A producer or worker that the client must close. Workers close first, because their handlers may send. */
     record Resource(boolean isWorker, Runnable stop, Runnable close) {}
 
     ClientContext(
@@ -65,7 +65,7 @@ final class ClientContext {
         return topicPath(stream, topic) + "/consumer-groups" + segment(group, "group");
     }
 
-    /** A proxy resolves dots, so that the request would reach the parent. */
+    /** Refuses dot segments, which a proxy would resolve, so that the request would reach the parent resource. */
     private static String segment(String name, String what) {
         Require.that(
                 !name.isEmpty() && !name.equals(".") && !name.equals(".."),
@@ -96,7 +96,7 @@ final class ClientContext {
         return call(retries(), attempt);
     }
 
-    /** For a call that begins now. */
+    /** The retry policy for a call that begins now. */
     Retry.Policy retries() {
         return Retry.within(retryTimeout);
     }
@@ -126,7 +126,7 @@ final class ClientContext {
         resources.remove(resource);
     }
 
-    /** For a request that nobody may ever wait for. Its thread does not keep the JVM alive, and ends with the client. */
+    /** Runs a request whose result may never be used. Its thread does not keep the JVM alive, and ends with the client. */
     <T> Future<T> inBackground(Callable<T> task) {
         try {
             return background.submit(task);

@@ -33,7 +33,7 @@ final class Codecs {
         }
     }
 
-    /** Tells the server what can be inflated, behind the media type. */
+    /** The parameter of the Accept header that lists the codecs which this client can decompress. */
     static String parameter() {
         if (hasLz4) {
             return hasZstd ? ";codecs=lz4+zstd" : ";codecs=lz4";

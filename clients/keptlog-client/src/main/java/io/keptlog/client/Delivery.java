@@ -7,7 +7,7 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Gives the events of one claim to the handler, and settles them. Only a call that returns acknowledges events. It stops at the first event that
+ * Passes the events of one claim to the handler, and acknowledges or releases them. Only a call that returns acknowledges events. It stops at the first event that
  * fails, because later ones may have the same key. For one thread.
  */
 final class Delivery {
@@ -59,7 +59,8 @@ final class Delivery {
         int index = thrown instanceof BatchFailedException named ? named.indexIn(part) : -1;
         Throwable cause = thrown instanceof BatchFailedException named ? named.reason() : thrown;
         if (index >= 0) {
-            // A handler that always names its last event would otherwise get ever shorter lists.
+            // After a second failure, go one by one. Otherwise a handler that always blames its last event would see
+            // each event many times.
             step = failure == null ? step : 1;
             fail(done + index, 1, cause);
         } else if (part.size() == 1 || thrown instanceof ReturnException || thrown instanceof RetryException) {

@@ -36,7 +36,7 @@ final class Lease implements AutoCloseable {
     private final Backoff backoff = new Backoff();
     /** Oldest first. */
     private final Deque<Call> calls = new ArrayDeque<>();
-    /** Due no later than the oldest call's deadline. A timer for each call would take longer than a short job. */
+    /** One timer for all calls, due by the oldest call's deadline. A timer for each call would cost more than a short job. */
     private @Nullable Future<?> timeout;
 
     private @Nullable Future<?> extension;
@@ -95,7 +95,7 @@ final class Lease implements AutoCloseable {
         this.intervalMillis = leaseMillis / EXTENSIONS_PER_LEASE;
     }
 
-    /** @param open has this lease until it is closed */
+    /** @param open the set that holds this lease until it is closed */
     synchronized void start(Set<Lease> open) {
         open.add(this);
         onClose = () -> open.remove(this);
@@ -179,7 +179,7 @@ final class Lease implements AutoCloseable {
         return call.state;
     }
 
-    /** Other calls keep their own time. They began only a moment later, so the rest of the lease is enough for them. */
+    /** Interrupts only the calls that are overdue. The others began a moment later, so they finish or time out within the current lease. */
     private synchronized void timeOut() {
         timeout = null;
         for (Call call : calls) {

@@ -37,7 +37,7 @@ final class NamedThreads implements ThreadFactory {
         return Objects.requireNonNull(factory.newThread(marked), "The thread factory has made no thread.");
     }
 
-    /** Such a thread must not wait for its owner's work. */
+    /** Whether this factory created the current thread, which must then not wait for its own producer or worker. */
     boolean isCurrent() {
         return own.get() != null;
     }

@@ -10,18 +10,21 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** Which events of a claim may start. Those that the group's order ties together form a lane, and run one after the other. Not thread-safe. */
+/**
+ * Tracks which events of a claim may start. Events that must keep their order, usually those of one key, form an ordering group and run one after
+ * the other, like a message group in SQS. Not thread-safe.
+ */
 final class OrderingGroups {
     static final int NONE = -1;
 
     private final List<Event> events;
-    /** For each event, the index of the next one in its lane; 0 for the last. */
+    /** For each event, the index of the next one in its ordering group; 0 for the last. */
     private final int[] successors;
 
     private final BitSet ready = new BitSet();
     private final BitSet started = new BitSet();
 
-    /** @param order the group's option. Any other than {@code key} and {@code none} makes one lane */
+    /** @param order the consumer group's option. With any value but {@code key} and {@code none}, all events form one ordering group */
     OrderingGroups(List<Event> events, String order) {
         this.events = events;
         successors = new int[events.size()];
@@ -67,7 +70,7 @@ final class OrderingGroups {
         }
     }
 
-    /** Ends all lanes, and returns the events that have not started. A second call returns none. */
+    /** Starts no more events, and returns the events that have not started. A second call returns none. */
     List<Event> takeRest() {
         List<Event> rest = IntStream.range(0, events.size())
                 .filter(index -> !started.get(index))

@@ -29,7 +29,7 @@ final class OutageNotifier {
         }
     }
 
-    /** On a timer's thread, nobody else would see the exception. */
+    /** Catches what the listener throws, because a timer's thread would swallow it. */
     private void callListener(Runnable call) {
         try {
             call.run();

@@ -14,8 +14,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The pages behind a reader's position: two replies at most. While the application works on one, the next is fetched on another thread. If the
- * application is faster and waits for a reply, the request after that one leaves as soon as the headers name its cursor.
+ * Prefetches the pages after a reader's position, at most two replies. While the application works on one reply, another thread fetches the
+ * next. If the application has to wait for that reply, the following request is sent as soon as the reply's headers give its cursor.
  *
  * <p>Each request makes one attempt and does not wait for events, so all of this can be dropped at any time, and a reader needs no closing. For the
  * reader's thread.
@@ -26,7 +26,7 @@ final class PagePrefetcher {
     /** One reply has as many pages as the application handles in this time. */
     private static final long REPLY_NANOS = FRESH_NANOS / 4;
 
-    /** Nor does it have more than the network carries in this time, or a slow one would run into the timeout. */
+    /** A reply has no more pages than the network transfers in this time, so that a slow network does not cause a timeout. */
     private static final long TRANSFER_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private static final int PAGES_MAX = 64;
@@ -41,7 +41,7 @@ final class PagePrefetcher {
     private final Deque<Reply> pages = new ArrayDeque<>();
     private long arrivedNanos;
     private @Nullable Fetch inFlight;
-    /** So many pages arrive in {@link #TRANSFER_NANOS}, judging by the last reply. */
+    /** How many pages arrive in {@link #TRANSFER_NANOS}, judging by the last reply. */
     private long pagesPerTransfer = PAGES_MAX;
 
     /** The pages that the application has finished since the last reply, and the time that it took for them. */
@@ -110,7 +110,7 @@ final class PagePrefetcher {
             }
             fetched = begun.result().get();
         } catch (ExecutionException notAboutThisRequest) {
-            // If the cause lasts, the reader's own attempt meets it.
+            // The reader sends the request itself, and gets the error if it persists.
             return null;
         }
         pagesPerTransfer =
@@ -139,7 +139,7 @@ final class PagePrefetcher {
         return begin(reply, nanoClock.getAsLong(), null);
     }
 
-    /** An application that reads one page, or takes its time, would not use the next one. */
+    /** Prefetching is wasted on an application that reads only one page, or is so slow that the next one would be stale. */
     private boolean isConsumerFast() {
         return handled > 0 && handlingNanos / handled < FRESH_NANOS;
     }

@@ -3,7 +3,7 @@ package io.keptlog.client;
 
 import java.time.Duration;
 
-/** How many events a worker with the default settings claims at once: as many as it has just handled in {@link #CLAIM_TIME}. Thread-safe. */
+/** Adapts the size of a claim to the handler: as many events as it recently handled in {@link #CLAIM_TIME}. Thread-safe. */
 final class PrefetchSizer {
     static final Duration CLAIM_TIME = Duration.ofMillis(20);
     private static final int EVENTS_MAX = 1_000;
@@ -15,9 +15,9 @@ final class PrefetchSizer {
     }
 
     /**
-     * The size at most doubles, and falls at once.
+     * Records a finished claim. The size grows by at most a factor of two, and shrinks immediately.
      *
-     * @param done events of one claim
+     * @param done how many of its events were handled
      * @param whole whether these were all of them
      */
     synchronized void handled(int done, boolean whole, long elapsedNanos) {
@@ -26,7 +26,7 @@ final class PrefetchSizer {
         events = (int) Math.max(1, Math.min(inTime, proven));
     }
 
-    /** After a pause in the work, the next jobs may be of another kind. */
+    /** Starts again from one event. Call it when the worker was idle, because the next jobs may be slower. */
     synchronized void reset() {
         events = 1;
     }

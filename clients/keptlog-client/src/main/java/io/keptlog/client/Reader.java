@@ -106,7 +106,7 @@ public final class Reader {
             return page;
         } finally {
             if (page == null) {
-                // The reader stays before this page, so those behind it must not come next.
+                // The reader stays before this page, so the prefetched pages after it must not come next.
                 ahead.drop();
             }
         }

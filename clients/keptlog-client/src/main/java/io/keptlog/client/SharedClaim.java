@@ -11,14 +11,14 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A claim with prefetched events, on which several threads of a worker can work. The thread that has claimed it is its first member, and it has a
- * member until it is over. If all goes well, the last member acknowledges all events with its next claim.
+ * A claim with prefetched events that several threads of a worker handle together. These threads are its members. The thread that claimed it is
+ * the first, and at least one stays until the claim ends. Normally the last member acknowledges all events along with its next claim request.
  *
- * <p>It is <em>cut short</em> when an event fails, the worker must hold still, or {@link #HOLD_MAX} has passed. Then what is done is acknowledged,
- * what has not started is given back, and each running event is settled when it ends. Thread-safe.
+ * <p>The claim is aborted when an event fails, the {@link WorkerGate} closes, or {@link #HOLD_MAX} has passed. Finished events are then
+ * acknowledged, those that have not started are returned, and each running event is acknowledged or released when it ends. Thread-safe.
  */
 final class SharedClaim {
-    /** So long a slow job can keep others from idle workers. */
+    /** The longest time for which a slow job can keep prefetched events away from idle workers. */
     static final Duration HOLD_MAX = Duration.ofMillis(100);
 
     final Claim claim;
@@ -60,7 +60,7 @@ final class SharedClaim {
         limit = timeUp;
     }
 
-    /** Whether a further thread would find an event. Once false, it stays so: a member goes on with the lane that it has freed. */
+    /** Whether another thread would find an event. Once false, it stays false, because a member continues with the ordering group that it unblocks. */
     synchronized boolean needsHelp() {
         return groups.parallelism() > 0;
     }
@@ -149,7 +149,7 @@ final class SharedClaim {
         }
     }
 
-    /** For a thread that is no member, since all members may be in slow handlers. */
+    /** Aborts the claim. A thread that is not a member calls it, because all members may be in slow handlers. */
     void timeUp() throws InterruptedException {
         synchronized (this) {
             if (state != State.OPEN) {
@@ -160,7 +160,7 @@ final class SharedClaim {
         settle();
     }
 
-    /** @param failure null if the event did not get its chance */
+    /** @param failure null if the handler was cancelled or never called */
     private void notDone(Event event, @Nullable Throwable failure) throws InterruptedException {
         synchronized (this) {
             abort();
@@ -168,7 +168,8 @@ final class SharedClaim {
                 notStarted.add(event);
             }
         }
-        // First, so that the server does not count dead letters as a row if there were successes between them.
+        // Acknowledge first, so that the server does not count dead letters as consecutive when there were successes
+        // between them.
         settle();
         if (failure != null) {
             Throwable cause = failure instanceof BatchFailedException named ? named.reason() : failure;

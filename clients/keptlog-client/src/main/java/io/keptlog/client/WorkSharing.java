@@ -11,11 +11,12 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether an idle thread of a worker joins the claim of another, waits for one that is under way, or claims itself. It waits only if that
- * claim is likely to have work for it, judging by the last one. So with slow or rare jobs, every thread claims for itself. Thread-safe.
+ * Shares prefetched events between a worker's threads. An idle thread joins another thread's claim, waits for a claim request that is in flight,
+ * or sends its own. It waits only if the previous claim had work for several threads, so with slow or rare jobs each thread claims for itself.
+ * Thread-safe.
  */
 final class WorkSharing {
-    /** So many claims may be on offer or under way before a thread rather helps than adds another. They bridge the time of a request. */
+    /** With this many claims available or in flight, a thread joins one instead of requesting another. Two hide the latency of a request. */
     private static final int CLAIMS_AHEAD = 2;
 
     private final Lock lock = new ReentrantLock();
@@ -28,7 +29,7 @@ final class WorkSharing {
     /** How many threads the last claim had work for, besides its own. */
     private int helpers;
 
-    /** Returns a claim that this thread has joined. After null it must claim itself, and {@link #claimed} must follow. */
+    /** Returns the claim that this thread has joined. If it returns null, the thread must send a claim request and then call {@link #claimed}. */
     @Nullable
     SharedClaim join() throws InterruptedException {
         lock.lock();
@@ -63,7 +64,7 @@ final class WorkSharing {
         return waiting < claiming.size() * helpers;
     }
 
-    /** For a thread that has a claim to acknowledge: whether it should ask for another. Then {@link #claimed} must follow. */
+    /** Whether a thread should request another claim along with its acknowledgement. If so, it must call {@link #claimed} afterwards. */
     boolean claimAgain() {
         lock.lock();
         try {

@@ -92,7 +92,7 @@ public final class Worker implements AutoCloseable {
         // No daemon: it keeps the JVM alive, which virtual threads do not.
         timer = new ScheduledThreadPoolExecutor(
                 1, new NamedThreads("keptlog-timer-" + settings.group, false), new ThreadPoolExecutor.DiscardPolicy());
-        // A lease has one extension under way at most. Busy handlers could keep virtual threads from running.
+        // A lease has at most one extension in flight. Busy handlers could keep virtual threads from running.
         extensions = new ThreadPoolExecutor(
                 0,
                 Integer.MAX_VALUE,
@@ -145,7 +145,7 @@ public final class Worker implements AutoCloseable {
         }
     }
 
-    /** Goes from claim to claim while each request can acknowledge the one before. Returns the pause before the next turn. */
+    /** Claims and handles events for as long as each request can acknowledge the previous claim. Returns the milliseconds to pause afterwards. */
     private long claimAndHandle(Backoff backoff) throws InterruptedException {
         try {
             SharedClaim joined = sharing.join();
@@ -185,7 +185,7 @@ public final class Worker implements AutoCloseable {
         }
     }
 
-    /** As {@link ClaimFetcher#next}. A worker that must hold still, or has enough, only acknowledges. */
+    /** Calls {@link ClaimFetcher#next}, or only acknowledges if the gate is closed or enough events are prefetched. */
     private @Nullable Claim claimAfter(@Nullable Done done) throws IOException, InterruptedException {
         try (done) {
             if (gate.mayStart() && (done == null || sharing.claimAgain())) {
@@ -223,7 +223,7 @@ public final class Worker implements AutoCloseable {
         }
     }
 
-    /** Returns true if all events are done. Otherwise it settles them. */
+    /** Returns true if all events are done, and the caller must acknowledge them. Otherwise it acknowledges or releases each itself. */
     private boolean deliver(Claim claim, Lease lease) throws InterruptedException {
         var delivery = new Delivery(claim, lease, inBatches);
         long startNanos = System.nanoTime();

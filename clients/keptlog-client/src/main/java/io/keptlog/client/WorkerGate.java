@@ -10,11 +10,11 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides when the threads of one worker may claim and handle events: not while it is paused or stopped, and only one of them while it has an
- * event whose lease had run out. That event may have killed its last worker, and must not take others along again. Thread-safe.
+ * Decides when a worker's threads may claim and handle events. None may while the worker is paused or stopped. An event whose lease has expired
+ * runs exclusively, because it may have crashed its previous worker and must not fail other events with it again. Thread-safe.
  */
 final class WorkerGate {
-    /** How long a thread that must run alone waits for the requests of the others. A stalled partition may hold them for minutes. */
+    /** How long an exclusive thread waits for the other threads' requests, which a stalled partition may block for minutes. */
     private static final Duration REQUESTS_MAX = Duration.ofSeconds(5);
 
     /** No monitor, because before Java 24 a virtual thread that waits in one keeps its carrier. */
@@ -94,7 +94,7 @@ final class WorkerGate {
         change(fewerBusy, () -> handling.remove(Thread.currentThread()));
     }
 
-    /** No other thread waits for this one's handler any more. It was interrupted, but may never return. */
+    /** Stops waiting for this thread's handler, which was interrupted but may never return. */
     void abandon(Thread handler) {
         changeForAll(() -> {
             handling.remove(handler);
@@ -104,7 +104,7 @@ final class WorkerGate {
         });
     }
 
-    /** Lets the other threads go on. A thread stays alone until it gets an ordinary claim or none, so that they are stopped once for a series. */
+    /** Lets the other threads continue. Call it after an ordinary or empty claim, so that a series of expired leases stops them only once. */
     void endExclusive() {
         if (Thread.currentThread().equals(exclusive)) {
             change(mayClaim, () -> exclusive = null);

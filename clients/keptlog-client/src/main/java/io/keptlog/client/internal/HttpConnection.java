@@ -283,7 +283,7 @@ final class HttpConnection {
         }
     }
 
-    /** Never waits, so it does not take leave with TLS. */
+    /** Never waits, so it skips TLS's close_notify. */
     void close() {
         try {
             channel.close();
