@@ -74,6 +74,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/PersistencePolicies"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -119,6 +122,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -163,6 +169,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -195,6 +204,9 @@ paths:
                 items:
                   $ref: "#/components/schemas/BookieReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -231,6 +243,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/DecommissionReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -272,6 +287,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -311,6 +329,9 @@ paths:
                 items:
                   $ref: "#/components/schemas/ClientReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -344,6 +365,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/ClientReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -372,6 +396,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/ClusterReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -415,6 +442,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/OwnersReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -443,6 +473,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/AllGroupsReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -468,6 +501,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/ServerDurability"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -484,6 +520,261 @@ paths:
         \ server"
       tags:
       - Durability
+  /inboxes/{secret}:
+    get:
+      description: "Needs no credentials, and stores nothing. HEAD and the OPTIONS\
+        \ handshake of CloudEvents work too. In the example, replace the secret by\
+        \ that of an inbox."
+      operationId: testInbox
+      parameters:
+      - example: the-end-of-the-url
+        in: path
+        name: secret
+        required: true
+        schema:
+          type: string
+      responses:
+        "200":
+          description: The inbox exists. The reply has no body.
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+      security: []
+      summary: Test an inbox's URL
+      tags:
+      - Inboxes and read links
+    post:
+      description: "Needs no credentials. The inbox's settings decide how the body\
+        \ becomes events. A query, and a path below this URL, change nothing: they\
+        \ are stored as the events' headers keptlog-query and keptlog-path. In the\
+        \ example, replace the secret by that of an inbox."
+      operationId: postToInbox
+      parameters:
+      - example: the-end-of-the-url
+        in: path
+        name: secret
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/cloudevents-batch+json:
+            example:
+            - data:
+                order: 1039
+              id: "1"
+              source: /shop
+              specversion: "1.0"
+              type: order.paid
+            - data:
+                order: 1039
+              id: "2"
+              source: /shop
+              specversion: "1.0"
+              type: order.sent
+            schema:
+              type: array
+              items: {}
+          application/json:
+            example:
+              customer:
+                id: c4
+              order: 1039
+            schema:
+              description: One event.
+              example:
+                customer:
+                  id: c4
+                order: 1039
+          application/octet-stream:
+            schema:
+              type: string
+              format: binary
+          application/x-ndjson:
+            example: |
+              {"level": "info", "host": "a"}
+              {"level": "warn", "host": "b"}
+            schema:
+              type: string
+          text/plain:
+            example: The backup has finished.
+            schema:
+              type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Confirmations"
+          description: "A repeat, by the inbox's id_from. Nothing was stored, and\
+            \ the reply is the first receipt."
+          headers:
+            Iggy-Durability:
+              $ref: "#/components/headers/Iggy-Durability"
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "201":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Confirmations"
+          description: Stored with the topic's durability.
+          headers:
+            Iggy-Durability:
+              $ref: "#/components/headers/Iggy-Durability"
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      security: []
+      summary: Send events to an inbox
+      tags:
+      - Inboxes and read links
+    put:
+      description: "The same as POST. In the example, replace the secret by that of\
+        \ an inbox."
+      operationId: putToInbox
+      parameters:
+      - example: the-end-of-the-url
+        in: path
+        name: secret
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/cloudevents-batch+json:
+            example:
+            - data:
+                order: 1039
+              id: "1"
+              source: /shop
+              specversion: "1.0"
+              type: order.paid
+            - data:
+                order: 1039
+              id: "2"
+              source: /shop
+              specversion: "1.0"
+              type: order.sent
+            schema:
+              type: array
+              items: {}
+          application/json:
+            example:
+              customer:
+                id: c4
+              order: 1039
+            schema:
+              description: One event.
+              example:
+                customer:
+                  id: c4
+                order: 1039
+          application/octet-stream:
+            schema:
+              type: string
+              format: binary
+          application/x-ndjson:
+            example: |
+              {"level": "info", "host": "a"}
+              {"level": "warn", "host": "b"}
+            schema:
+              type: string
+          text/plain:
+            example: The backup has finished.
+            schema:
+              type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Confirmations"
+          description: "A repeat, by the inbox's id_from. Nothing was stored, and\
+            \ the reply is the first receipt."
+          headers:
+            Iggy-Durability:
+              $ref: "#/components/headers/Iggy-Durability"
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "201":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Confirmations"
+          description: Stored with the topic's durability.
+          headers:
+            Iggy-Durability:
+              $ref: "#/components/headers/Iggy-Durability"
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      security: []
+      summary: Send events to an inbox with PUT
+      tags:
+      - Inboxes and read links
   /metrics:
     get:
       description: Available to every user.
@@ -495,6 +786,9 @@ paths:
               schema:
                 type: string
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -528,6 +822,9 @@ paths:
                 items:
                   $ref: "#/components/schemas/OptionSpecReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -556,6 +853,9 @@ paths:
                 items:
                   $ref: "#/components/schemas/TokenInfo"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -587,6 +887,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/RawToken"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -628,6 +931,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/IdentityInfo"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -661,6 +967,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -687,6 +996,9 @@ paths:
               schema:
                 type: string
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "406":
@@ -695,6 +1007,120 @@ paths:
       summary: Check that the server answers
       tags:
       - System
+  /read-links/{secret}:
+    get:
+      description: "Needs no credentials, and works from any origin. Otherwise it\
+        \ is the same as reading the events of the link's topic. In the example, replace\
+        \ the secret by that of a read link."
+      operationId: readByLink
+      parameters:
+      - example: the-end-of-the-url
+        in: path
+        name: secret
+        required: true
+        schema:
+          type: string
+      - description: "Where to begin without a cursor: first (default), now, an RFC\
+          \ 3339 time, or a duration ago such as 15m."
+        in: query
+        name: from
+        schema:
+          type: string
+      - description: Continue behind the reply that gave it.
+        in: query
+        name: cursor
+        schema:
+          type: string
+      - description: "Events in the reply, or in one batch of an event stream. Default\
+          \ 100; at most 100000 are returned."
+        in: query
+        name: limit
+        schema:
+          type: integer
+          format: int64
+          maximum: 4294967295
+          minimum: 0
+      - description: "How long to wait if there is nothing, with its unit; at most\
+          \ 60s."
+        example: 200ms
+        in: query
+        name: wait
+        schema:
+          type: string
+      - description: Only this partition. Needed for topics with more than 256.
+        example: 0
+        in: query
+        name: partition_id
+        schema:
+          type: integer
+          format: int64
+          maximum: 4294967295
+          minimum: 0
+      - description: persisted returns only events that survive a power failure.
+        in: query
+        name: visibility
+        schema:
+          type: string
+          enum:
+          - topic
+          - persisted
+      - description: base64 gives the exact bytes of every payload.
+        in: query
+        name: payload
+        schema:
+          type: string
+          enum:
+          - base64
+      - description: A cursor. It takes precedence over the query.
+        in: header
+        name: Last-Event-ID
+        schema:
+          type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/EventPage"
+            application/vnd.keptlog.records:
+              schema:
+                type: string
+                format: binary
+                description: The binary form of docs/formats.md.
+            application/x-ndjson:
+              schema:
+                type: string
+            text/event-stream:
+              schema:
+                type: string
+          description: The events; the list may be empty.
+          headers:
+            Keptlog-Cursor:
+              $ref: "#/components/headers/Keptlog-Cursor"
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
+      security: []
+      summary: Read events through a read link
+      tags:
+      - Inboxes and read links
   /recovery:
     get:
       description: "Needs read_servers. What recovery found and did, oldest first.\
@@ -709,6 +1135,9 @@ paths:
                 items:
                   $ref: "#/components/schemas/RecoveryReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -754,6 +1183,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/RecoveryReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -793,6 +1225,11 @@ paths:
                 type: string
                 format: binary
           description: The snapshot.
+          headers:
+            Content-Disposition:
+              $ref: "#/components/headers/Content-Disposition"
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -827,6 +1264,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/StatsReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -865,6 +1305,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/StatsHistoryReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -893,6 +1336,9 @@ paths:
                 items:
                   $ref: "#/components/schemas/StreamReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -925,6 +1371,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/StreamDetailsReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -966,6 +1415,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/StreamDetailsReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -1003,6 +1455,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -1040,6 +1495,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -1072,6 +1530,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -1110,6 +1571,9 @@ paths:
                 items:
                   $ref: "#/components/schemas/TopicReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -1152,6 +1616,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/TopicDetailsReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -1201,6 +1668,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/TopicDetailsReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -1245,6 +1715,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -1288,6 +1761,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -1331,6 +1807,9 @@ paths:
                 items:
                   $ref: "#/components/schemas/GroupReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -1377,6 +1856,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/GroupDetailsReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -1433,6 +1915,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/GroupDetailsReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -1482,6 +1967,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -1530,6 +2018,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -1593,6 +2084,9 @@ paths:
                 $ref: "#/components/schemas/ClaimReceipt"
           description: The decision is stored as the topic's consumer_offset_durability
             says.
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -1662,6 +2156,9 @@ paths:
                 $ref: "#/components/schemas/ClaimReceipt"
           description: The decision is stored as the topic's consumer_offset_durability
             says.
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -1784,57 +2281,45 @@ paths:
                 description: The binary form of docs/formats.md.
           description: The claim. The headers that describe it come only with application/octet-stream.
           headers:
+            Content-Disposition:
+              $ref: "#/components/headers/Content-Disposition"
             Keptlog-Ack:
-              description: "With ack: the members of its receipt, as name=value. An\
-                \ error has it too if the acknowledgement has succeeded."
-              schema:
-                type: string
+              $ref: "#/components/headers/Keptlog-Ack"
             Keptlog-Claim-Id:
-              schema:
-                type: string
+              $ref: "#/components/headers/Keptlog-Claim-Id"
             Keptlog-Content-Type:
-              description: The content type exactly as it was stored.
-              schema:
-                type: string
+              $ref: "#/components/headers/Keptlog-Content-Type"
+            Keptlog-Content-Type-Base64:
+              $ref: "#/components/headers/Keptlog-Content-Type-Base64"
             Keptlog-Delivery-Count:
-              schema:
-                type: integer
-                format: int32
+              $ref: "#/components/headers/Keptlog-Delivery-Count"
+            Keptlog-Gap:
+              $ref: "#/components/headers/Keptlog-Gap"
             Keptlog-Key:
-              description: Up to 1 KiB. A key that is not plain text comes in Keptlog-Key-Base64.
-              schema:
-                type: string
+              $ref: "#/components/headers/Keptlog-Key"
+            Keptlog-Key-Base64:
+              $ref: "#/components/headers/Keptlog-Key-Base64"
             Keptlog-Lease-Expired:
-              description: As the member lease_expired.
-              schema:
-                type: boolean
+              $ref: "#/components/headers/Keptlog-Lease-Expired"
             Keptlog-Lease-Ms:
-              schema:
-                type: integer
-                format: int64
+              $ref: "#/components/headers/Keptlog-Lease-Ms"
             Keptlog-Offset:
-              schema:
-                type: integer
-                format: int64
+              $ref: "#/components/headers/Keptlog-Offset"
             Keptlog-Order:
-              description: "With prefetch: the group's order."
-              schema:
-                type: string
-                enum:
-                - key
-                - partition
-                - none
+              $ref: "#/components/headers/Keptlog-Order"
             Keptlog-Partition:
-              schema:
-                type: integer
-                format: int32
+              $ref: "#/components/headers/Keptlog-Partition"
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "204":
           description: "There is nothing to claim, or the group is paused."
           headers:
             Keptlog-Ack:
-              description: As with 200.
-              schema:
-                type: string
+              $ref: "#/components/headers/Keptlog-Ack"
+            Keptlog-Gap:
+              $ref: "#/components/headers/Keptlog-Gap"
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -1920,6 +2405,9 @@ paths:
                 $ref: "#/components/schemas/ClaimReceipt"
           description: "The messages are acknowledged, as durably as the topic's consumer_offset_durability\
             \ says."
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -2006,6 +2494,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/ClaimReceipt"
           description: The lease runs for lease_ms.
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -2119,6 +2610,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/ClaimReceipt"
           description: The messages are released.
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -2223,6 +2717,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/JobPage"
           description: "A page. It can be short, or empty, and still have a cursor."
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -2283,6 +2780,9 @@ paths:
                 $ref: "#/components/schemas/JobsDecided"
           description: The decision is stored as the topic's consumer_offset_durability
             says.
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -2351,6 +2851,9 @@ paths:
                 $ref: "#/components/schemas/JobsDecided"
           description: The decision is stored as the topic's consumer_offset_durability
             says.
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -2414,6 +2917,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -2493,6 +2999,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/OffsetReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -2538,6 +3047,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -2612,6 +3124,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -2658,6 +3173,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/ConsumersReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -2699,6 +3217,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/ExplainReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -2814,9 +3335,9 @@ paths:
           description: The events; the list may be empty.
           headers:
             Keptlog-Cursor:
-              description: "The cursor, if the reply has lines or several full pages."
-              schema:
-                type: string
+              $ref: "#/components/headers/Keptlog-Cursor"
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -3056,6 +3577,15 @@ paths:
               schema:
                 $ref: "#/components/schemas/Confirmations"
           description: "A retry. Nothing was stored, and the reply is the first receipt."
+          headers:
+            Iggy-Durability:
+              $ref: "#/components/headers/Iggy-Durability"
+            Keptlog-Partitions-Count:
+              $ref: "#/components/headers/Keptlog-Partitions-Count"
+            Keptlog-Stored-Compression:
+              $ref: "#/components/headers/Keptlog-Stored-Compression"
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "201":
           content:
             application/json:
@@ -3065,20 +3595,24 @@ paths:
             \ written."
           headers:
             Iggy-Durability:
-              description: replicated or persisted.
-              schema:
-                type: string
+              $ref: "#/components/headers/Iggy-Durability"
             Keptlog-Partitions-Count:
-              description: How many partitions the topic has.
-              schema:
-                type: integer
+              $ref: "#/components/headers/Keptlog-Partitions-Count"
             Keptlog-Stored-Compression:
-              description: "For the binary form: the topic's compression, if it has\
-                \ one."
-              schema:
-                type: string
+              $ref: "#/components/headers/Keptlog-Stored-Compression"
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "202":
           description: "Appended, without waiting for storage."
+          headers:
+            Iggy-Durability:
+              $ref: "#/components/headers/Iggy-Durability"
+            Keptlog-Partitions-Count:
+              $ref: "#/components/headers/Keptlog-Partitions-Count"
+            Keptlog-Stored-Compression:
+              $ref: "#/components/headers/Keptlog-Stored-Compression"
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -3163,6 +3697,11 @@ paths:
                 type: string
                 format: binary
           description: "The payload, with its content type."
+          headers:
+            Content-Disposition:
+              $ref: "#/components/headers/Content-Disposition"
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -3211,6 +3750,9 @@ paths:
                 items:
                   $ref: "#/components/schemas/InboxInfo"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -3259,6 +3801,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/InboxInfo"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -3317,6 +3862,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -3485,6 +4033,19 @@ paths:
               schema:
                 type: string
           description: The messages; the list may be empty.
+          headers:
+            Keptlog-Count:
+              $ref: "#/components/headers/Keptlog-Count"
+            Keptlog-Epoch:
+              $ref: "#/components/headers/Keptlog-Epoch"
+            Keptlog-First-Offset:
+              $ref: "#/components/headers/Keptlog-First-Offset"
+            Keptlog-Gap:
+              $ref: "#/components/headers/Keptlog-Gap"
+            Keptlog-Next-Offset:
+              $ref: "#/components/headers/Keptlog-Next-Offset"
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -3620,9 +4181,9 @@ paths:
             \ durable as Iggy-Durability says."
           headers:
             Iggy-Durability:
-              description: replicated or persisted.
-              schema:
-                type: string
+              $ref: "#/components/headers/Iggy-Durability"
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "201":
           content:
             application/json:
@@ -3631,16 +4192,16 @@ paths:
           description: "Stored, and as durable as Iggy-Durability says."
           headers:
             Iggy-Durability:
-              description: replicated or persisted.
-              schema:
-                type: string
+              $ref: "#/components/headers/Iggy-Durability"
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "202":
           description: "Appended, without waiting for storage."
           headers:
             Iggy-Durability:
-              description: none.
-              schema:
-                type: string
+              $ref: "#/components/headers/Iggy-Durability"
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -3797,6 +4358,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/PolledMessages"
           description: The messages; the list may be empty.
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -3934,6 +4498,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/PolledMessages"
           description: The messages; the list may be empty.
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -4001,6 +4568,9 @@ paths:
       responses:
         "200":
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -4047,6 +4617,9 @@ paths:
       responses:
         "200":
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -4097,6 +4670,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -4148,6 +4724,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -4205,6 +4784,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/BarrierReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -4299,6 +4881,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/ReplicationReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -4366,6 +4951,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/RepairReply"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -4408,6 +4996,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -4457,6 +5048,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/ReadLink"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -4495,6 +5089,9 @@ paths:
                 items:
                   $ref: "#/components/schemas/UserInfo"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -4526,6 +5123,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/UserDetails"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -4569,6 +5169,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/IdentityInfo"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -4598,6 +5201,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -4632,6 +5238,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/IdentityInfo"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -4670,6 +5279,9 @@ paths:
               schema:
                 $ref: "#/components/schemas/UserDetails"
           description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -4707,6 +5319,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -4744,6 +5359,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -4784,6 +5402,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -4828,6 +5449,9 @@ paths:
       responses:
         "204":
           description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
         "400":
           $ref: "#/components/responses/Refused400"
         "401":
@@ -4852,6 +5476,169 @@ paths:
       tags:
       - Users
 components:
+  headers:
+    Accept-Encoding:
+      description: "The compressions that this path accepts, if the request's `Content-Encoding`\
+        \ was refused."
+      schema:
+        type: string
+    Allow:
+      description: "The methods that the path accepts, with a 405 or in the reply\
+        \ to OPTIONS."
+      schema:
+        type: string
+    Content-Disposition:
+      description: The file name of a download.
+      schema:
+        type: string
+    Iggy-Durability:
+      description: "The durability that the write has reached: `replicated`, `persisted`\
+        \ or `archived`, or `none` with `ack=none`."
+      schema:
+        type: string
+    Iggy-View:
+      description: "Always 0, for Iggy's clients. Requests with a login get it."
+      schema:
+        type: integer
+        format: int64
+    Keptlog-Ack:
+      description: "With the parameter `ack`: the members of its receipt, as `name=value`.\
+        \ An error has it too if the acknowledgement has succeeded."
+      schema:
+        type: string
+    Keptlog-Claim-Id:
+      description: "With `Accept: application/octet-stream`: the id of the claim."
+      schema:
+        type: string
+    Keptlog-Content-Type:
+      description: "With `Accept: application/octet-stream`: the content type exactly\
+        \ as it was stored, if it is plain text of up to 1 KiB."
+      schema:
+        type: string
+    Keptlog-Content-Type-Base64:
+      description: Replaces `Keptlog-Content-Type` if the content type is not plain
+        text.
+      schema:
+        type: string
+    Keptlog-Count:
+      description: "With `Accept: application/octet-stream`: the number of payloads."
+      schema:
+        type: integer
+        format: int32
+    Keptlog-Cursor:
+      description: "The cursor for the next read, if the reply consists of lines.\
+        \ A reply in the binary form has it if it has several pages, the last one\
+        \ is full, and the cursor is at most 2 KiB long."
+      schema:
+        type: string
+    Keptlog-Delivery-Count:
+      description: "With `Accept: application/octet-stream`: how often the message\
+        \ was delivered, including this time."
+      schema:
+        type: integer
+        format: int32
+    Keptlog-Epoch:
+      description: "With `Accept: application/octet-stream`: the partition's epoch.\
+        \ Send it with the next poll to learn whether a recovery has removed messages."
+      schema:
+        type: integer
+        format: uint64
+    Keptlog-First-Offset:
+      description: "With `Accept: application/octet-stream`: the offset of the first\
+        \ payload."
+      schema:
+        type: integer
+        format: uint64
+    Keptlog-Gap:
+      description: "With `Accept: application/octet-stream`: messages that no longer\
+        \ exist, as `from=0, to=40, reason=retention`. `to` is exclusive. A claim\
+        \ can have several of these headers."
+      schema:
+        type: string
+    Keptlog-Key:
+      description: "With `Accept: application/octet-stream`: the key of the message,\
+        \ if it is plain text of up to 1 KiB."
+      schema:
+        type: string
+    Keptlog-Key-Base64:
+      description: Replaces `Keptlog-Key` if the key is not plain text.
+      schema:
+        type: string
+    Keptlog-Lease-Expired:
+      description: "With `Accept: application/octet-stream`: `true` if an earlier\
+        \ lease on this message has run out, and otherwise absent."
+      schema:
+        type: boolean
+    Keptlog-Lease-Ms:
+      description: "With `Accept: application/octet-stream`: the lease in milliseconds."
+      schema:
+        type: integer
+        format: int64
+    Keptlog-Next-Offset:
+      description: "With `Accept: application/octet-stream`: the offset for the next\
+        \ poll."
+      schema:
+        type: integer
+        format: uint64
+    Keptlog-Offset:
+      description: "With `Accept: application/octet-stream`: the offset of the message."
+      schema:
+        type: integer
+        format: int64
+    Keptlog-Order:
+      description: "With the parameter `prefetch`: the group's order, which is `key`,\
+        \ `partition` or `none`."
+      schema:
+        type: string
+    Keptlog-Partition:
+      description: "With `Accept: application/octet-stream`: the partition of the\
+        \ message."
+      schema:
+        type: integer
+        format: int32
+    Keptlog-Partitions-Count:
+      description: "How many partitions the topic has, for senders that choose partitions\
+        \ and may not read the topic."
+      schema:
+        type: integer
+        format: int32
+    Keptlog-Stored-Compression:
+      description: "The topic's compression, if it has one and the request was in\
+        \ the binary form. Compressing requests is then worthwhile."
+      schema:
+        type: string
+    Keptlog-Warning:
+      description: "Something in the request may not have the effect that its sender\
+        \ expects. Each warning is a header of its own, in the form `code; reason=\"\
+        A sentence.\"`, and a reply has at most eight."
+      schema:
+        type: string
+    Retry-After:
+      description: The seconds to wait before the request is repeated.
+      schema:
+        type: integer
+        format: int32
+    WWW-Authenticate:
+      description: "`Bearer`. The paths of events also offer `Basic`, for senders\
+        \ that log in only when they are asked to."
+      schema:
+        type: string
+    WebHook-Allowed-Origin:
+      description: Always `*`. An inbox answers the OPTIONS handshake of CloudEvents
+        with it.
+      schema:
+        type: string
+    WebHook-Allowed-Rate:
+      description: Always `*`. An inbox answers the OPTIONS handshake of CloudEvents
+        with it.
+      schema:
+        type: string
+    X-Request-Id:
+      description: "Identifies the request in the server's logs. If the client sent\
+        \ this header with at most 64 letters, digits and `-_.:`, every reply returns\
+        \ it. Otherwise the server generates an id for errors and audited requests."
+      schema:
+        type: string
   responses:
     Refused400:
       content:
@@ -4859,12 +5646,20 @@ components:
           schema:
             $ref: "#/components/schemas/Error"
       description: "The request is not valid, or not possible. Nothing was changed."
+      headers:
+        X-Request-Id:
+          $ref: "#/components/headers/X-Request-Id"
     Refused401:
       content:
         application/json:
           schema:
             $ref: "#/components/schemas/Error"
       description: The credentials are missing or not valid.
+      headers:
+        WWW-Authenticate:
+          $ref: "#/components/headers/WWW-Authenticate"
+        X-Request-Id:
+          $ref: "#/components/headers/X-Request-Id"
     Refused403:
       content:
         application/json:
@@ -4872,12 +5667,18 @@ components:
             $ref: "#/components/schemas/Error"
       description: The user lacks the permission. Says nothing about whether the resource
         exists.
+      headers:
+        X-Request-Id:
+          $ref: "#/components/headers/X-Request-Id"
     Refused404:
       content:
         application/json:
           schema:
             $ref: "#/components/schemas/Error"
       description: The resource does not exist.
+      headers:
+        X-Request-Id:
+          $ref: "#/components/headers/X-Request-Id"
     Refused406:
       content:
         application/json:
@@ -4885,12 +5686,18 @@ components:
             $ref: "#/components/schemas/Error"
       description: The reply is not available in any format that the Accept header
         allows.
+      headers:
+        X-Request-Id:
+          $ref: "#/components/headers/X-Request-Id"
     Refused408:
       content:
         application/json:
           schema:
             $ref: "#/components/schemas/Error"
       description: The request body did not arrive in time. Nothing was changed.
+      headers:
+        X-Request-Id:
+          $ref: "#/components/headers/X-Request-Id"
     Refused409:
       content:
         application/json:
@@ -4898,30 +5705,49 @@ components:
             $ref: "#/components/schemas/Error"
       description: The producer's sequence or epoch is not the expected one. Nothing
         was stored.
+      headers:
+        X-Request-Id:
+          $ref: "#/components/headers/X-Request-Id"
     Refused412:
       content:
         application/json:
           schema:
             $ref: "#/components/schemas/Error"
       description: "Available only in a cluster, or not possible in its current state."
+      headers:
+        X-Request-Id:
+          $ref: "#/components/headers/X-Request-Id"
     Refused413:
       content:
         application/json:
           schema:
             $ref: "#/components/schemas/Error"
       description: The request body is too large. Nothing was changed.
+      headers:
+        X-Request-Id:
+          $ref: "#/components/headers/X-Request-Id"
     Refused415:
       content:
         application/json:
           schema:
             $ref: "#/components/schemas/Error"
       description: The content type is not supported.
+      headers:
+        Accept-Encoding:
+          $ref: "#/components/headers/Accept-Encoding"
+        X-Request-Id:
+          $ref: "#/components/headers/X-Request-Id"
     Refused429:
       content:
         application/json:
           schema:
             $ref: "#/components/schemas/Error"
       description: Too many requests; retry after the time in Retry-After.
+      headers:
+        Retry-After:
+          $ref: "#/components/headers/Retry-After"
+        X-Request-Id:
+          $ref: "#/components/headers/X-Request-Id"
     Refused500:
       content:
         application/json:
@@ -4929,6 +5755,9 @@ components:
             $ref: "#/components/schemas/Error"
       description: "An fsync failed and the outcome is unknown, or the requested data\
         \ is damaged."
+      headers:
+        X-Request-Id:
+          $ref: "#/components/headers/X-Request-Id"
     Refused503:
       content:
         application/json:
@@ -4936,6 +5765,11 @@ components:
             $ref: "#/components/schemas/Error"
       description: "Temporarily unavailable: the server is busy or shutting down,\
         \ the partition is fenced, or there is no quorum. Nothing was changed."
+      headers:
+        Retry-After:
+          $ref: "#/components/headers/Retry-After"
+        X-Request-Id:
+          $ref: "#/components/headers/X-Request-Id"
     Refused504:
       content:
         application/json:
@@ -4943,12 +5777,18 @@ components:
             $ref: "#/components/schemas/Error"
       description: Timed out. It is unknown whether the change was made. After archive_timeout
         the messages are stored.
+      headers:
+        X-Request-Id:
+          $ref: "#/components/headers/X-Request-Id"
     Refused507:
       content:
         application/json:
           schema:
             $ref: "#/components/schemas/Error"
       description: The disk is full; nothing was changed.
+      headers:
+        X-Request-Id:
+          $ref: "#/components/headers/X-Request-Id"
   schemas:
     AccessToken:
       type: object

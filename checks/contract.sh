@@ -71,9 +71,10 @@ if [ "$what" != client ]; then
         curl -fsS -o /dev/null -u root:contract-1 "$url${body%% *}" -H 'Content-Type: application/json' -d "${body#* }"
     done
     # One worker: Python 3.11 cannot parse source on two threads at once ("AST constructor recursion depth mismatch").
+    # Secret URLs are left out: the tool cannot guess a secret, and each wrong one counts as a failed login of this address.
     echo "schemathesis: seed $seed, $seconds s"
     (cd "$out" && PYTHONPATH=../../checks SCHEMATHESIS_HOOKS=contract_hooks venv/bin/st run ../../openapi.yaml --url "$url" --auth fuzz:contract-2 --seed "$seed" --phases examples,coverage,fuzzing \
-        --max-examples 20 --max-time "$seconds" --workers 1 --request-timeout 45 --continue-on-failure --warnings off \
+        --max-examples 20 --max-time "$seconds" --workers 1 --request-timeout 45 --continue-on-failure --warnings off --exclude-path-regex '^/(inboxes|read-links)/' \
         --checks not_a_server_error,status_code_conformance,content_type_conformance,response_headers_conformance,response_schema_conformance) \
         2>&1 | tee "$out/schemathesis.log"
     if grep -q ' ERROR ' "$out/server.log"; then

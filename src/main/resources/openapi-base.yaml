@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The parts of the API document that do not come from annotations: its head, the errors, and produce and poll, whose bodies are read and written
-# without Spring. OpenApiConfiguration adds the rest. The complete document is openapi.yaml in the root of the repository.
+# without Spring, and the secret URLs. OpenApiConfiguration adds the rest, and the headers of replies from ReplyHeader.
+# The complete document is openapi.yaml in the root of the repository.
 openapi: 3.1.0
 info:
   title: Keptlog
@@ -56,25 +57,12 @@ paths:
       responses:
         "200":
           description: The claim. The headers that describe it come only with application/octet-stream.
-          headers:
-            Keptlog-Ack: {description: "With ack: the members of its receipt, as name=value. An error has it too if the acknowledgement has succeeded.", schema: {type: string}}
-            Keptlog-Order: {description: "With prefetch: the group's order.", schema: {type: string, enum: [key, partition, none]}}
-            Keptlog-Claim-Id: {schema: {type: string}}
-            Keptlog-Lease-Ms: {schema: {type: integer, format: int64}}
-            Keptlog-Lease-Expired: {description: As the member lease_expired., schema: {type: boolean}}
-            Keptlog-Partition: {schema: {type: integer, format: int32}}
-            Keptlog-Offset: {schema: {type: integer, format: int64}}
-            Keptlog-Delivery-Count: {schema: {type: integer, format: int32}}
-            Keptlog-Key: {description: "Up to 1 KiB. A key that is not plain text comes in Keptlog-Key-Base64.", schema: {type: string}}
-            Keptlog-Content-Type: {description: The content type exactly as it was stored., schema: {type: string}}
           content:
             application/json: {schema: {$ref: "#/components/schemas/Claim"}}
             application/octet-stream: {schema: {type: string, format: binary}}
             application/vnd.keptlog.records: {schema: {type: string, format: binary, description: The binary form of docs/formats.md.}}
         "204":
           description: There is nothing to claim, or the group is paused.
-          headers:
-            Keptlog-Ack: {description: As with 200., schema: {type: string}}
         "409":
           description: "claim_expired: the claim in ack has ended, or somebody else has its messages. Nothing was changed."
           content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
@@ -276,8 +264,6 @@ paths:
       responses:
         "200":
           description: The events; the list may be empty.
-          headers:
-            Keptlog-Cursor: {description: "The cursor, if the reply has lines or several full pages.", schema: {type: string}}
           content:
             application/json: {schema: {$ref: "#/components/schemas/EventPage"}}
             application/vnd.keptlog.records: {schema: {type: string, format: binary, description: The binary form of docs/formats.md.}}
@@ -376,10 +362,6 @@ paths:
           description: Stored, with one confirmation for each partition that was written.
           content:
             application/json: {schema: {$ref: "#/components/schemas/Confirmations"}}
-          headers:
-            Iggy-Durability: {description: replicated or persisted., schema: {type: string}}
-            Keptlog-Partitions-Count: {description: How many partitions the topic has., schema: {type: integer}}
-            Keptlog-Stored-Compression: {description: "For the binary form: the topic's compression, if it has one.", schema: {type: string}}
         "202":
           description: Appended, without waiting for storage.
         "409":
@@ -550,18 +532,12 @@ paths:
             durable as Iggy-Durability says.
           content:
             application/json: {schema: {$ref: "#/components/schemas/Confirmations"}}
-          headers:
-            Iggy-Durability: {description: replicated or persisted., schema: {type: string}}
         "201":
           description: Stored, and as durable as Iggy-Durability says.
           content:
             application/json: {schema: {$ref: "#/components/schemas/Confirmations"}}
-          headers:
-            Iggy-Durability: {description: replicated or persisted., schema: {type: string}}
         "202":
           description: Appended, without waiting for storage.
-          headers:
-            Iggy-Durability: {description: none., schema: {type: string}}
         "409":
           description: >-
             sequence_gap: expected_sequence is the next sequence to send. sequence_reused: a key chose the partition, and other messages are
@@ -680,6 +656,56 @@ paths:
           description: The messages; the list may be empty.
           content:
             application/json: {schema: {$ref: "#/components/schemas/PolledMessages"}}
+  # An inbox gets its bodies from sendEvents, and a read link its parameters and its reply from readEvents.
+  /inboxes/{secret}:
+    get:
+      operationId: testInbox
+      tags: [Inboxes and read links]
+      summary: Test an inbox's URL
+      description: >-
+        Needs no credentials, and stores nothing. HEAD and the OPTIONS handshake of CloudEvents work too.
+        In the example, replace the secret by that of an inbox.
+      security: []
+      responses:
+        "200": {description: The inbox exists. The reply has no body.}
+    post:
+      operationId: postToInbox
+      tags: [Inboxes and read links]
+      summary: Send events to an inbox
+      description: >-
+        Needs no credentials. The inbox's settings decide how the body becomes events. A query, and a path below this URL, change nothing:
+        they are stored as the events' headers keptlog-query and keptlog-path. In the example, replace the secret by that of an inbox.
+      security: []
+      responses:
+        "200":
+          description: A repeat, by the inbox's id_from. Nothing was stored, and the reply is the first receipt.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Confirmations"}}}
+        "201":
+          description: Stored with the topic's durability.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Confirmations"}}}
+    put:
+      operationId: putToInbox
+      tags: [Inboxes and read links]
+      summary: Send events to an inbox with PUT
+      description: The same as POST. In the example, replace the secret by that of an inbox.
+      security: []
+      responses:
+        "200":
+          description: A repeat, by the inbox's id_from. Nothing was stored, and the reply is the first receipt.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Confirmations"}}}
+        "201":
+          description: Stored with the topic's durability.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Confirmations"}}}
+  /read-links/{secret}:
+    get:
+      operationId: readByLink
+      tags: [Inboxes and read links]
+      summary: Read events through a read link
+      description: >-
+        Needs no credentials, and works from any origin. Otherwise it is the same as reading the events of the link's topic.
+        In the example, replace the secret by that of a read link.
+      security: []
+      responses: {}
 components:
   securitySchemes:
     basic: {type: http, description: "Username and password, or any name and a personal access token.", scheme: basic}

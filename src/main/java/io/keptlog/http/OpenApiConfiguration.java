@@ -2,6 +2,8 @@
 package io.keptlog.http;
 
 import com.fasterxml.jackson.annotation.JsonPropertyOrder;
+import io.keptlog.http.edge.ApiPaths;
+import io.keptlog.http.edge.SecretRoute;
 import io.swagger.v3.core.util.Yaml31;
 import io.swagger.v3.oas.models.OpenAPI;
 import io.swagger.v3.oas.models.Operation;
@@ -13,7 +15,9 @@ import io.swagger.v3.oas.models.media.Schema;
 import io.swagger.v3.oas.models.media.StringSchema;
 import io.swagger.v3.oas.models.parameters.Parameter;
 import io.swagger.v3.oas.models.parameters.PathParameter;
+import io.swagger.v3.oas.models.parameters.RequestBody;
 import io.swagger.v3.oas.models.responses.ApiResponse;
+import io.swagger.v3.oas.models.responses.ApiResponses;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -40,29 +44,31 @@ import org.springframework.core.io.ClassPathResource;
 
 /**
  * The OpenAPI document. It consists of {@code openapi-base.yaml}, what springdoc reads from the controllers, and what follows from rules:
- * member names in snake case, path parameters with examples, and the error statuses of each operation. Everything without an order of its
+ * member names in snake case, path parameters with examples, the error statuses of each operation, and reply headers. Everything without an order of its
  * own is sorted, so that the document is the same on every machine.
  */
 @Configuration(proxyBeanMethods = false)
 class OpenApiConfiguration {
     private static final String REFUSED = "Refused";
+    private static final String SECRET = "{secret}";
     private static final Pattern PATH_PARAMETER = Pattern.compile("\\{(\\w+)}");
 
     /** Pulsar uses camel case. */
     private static final String PULSAR_POLICIES = "PersistencePolicies";
 
     /** The resources that the examples for request bodies create. */
-    private static final Map<String, Object> PARAMETER_EXAMPLES = Map.of(
-            "stream_id", "orders",
-            "topic_id", "events",
-            "partition_id", 0,
-            "consumer_id", "billing",
-            "group_id", "billing",
-            "user_id", "orders-writer",
-            "name", "build",
-            "tenant", "public",
-            "namespace", "orders",
-            "bookie_id", "10.0.0.1:3181");
+    private static final Map<String, Object> PARAMETER_EXAMPLES = Map.ofEntries(
+            Map.entry("stream_id", "orders"),
+            Map.entry("topic_id", "events"),
+            Map.entry("partition_id", 0),
+            Map.entry("consumer_id", "billing"),
+            Map.entry("group_id", "billing"),
+            Map.entry("user_id", "orders-writer"),
+            Map.entry("name", "build"),
+            Map.entry("tenant", "public"),
+            Map.entry("namespace", "orders"),
+            Map.entry("bookie_id", "10.0.0.1:3181"),
+            Map.entry("secret", "the-end-of-the-url"));
 
     /** Operations that need a login but no permission. */
     private static final Set<String> FOR_EVERY_USER = Set.of(
@@ -79,7 +85,10 @@ class OpenApiConfiguration {
     private static final Set<String> MAY_FAIL_IN_STORAGE = Set.of(
             "sendMessages",
             "sendEvents",
+            "postToInbox",
+            "putToInbox",
             "readEvents",
+            "readByLink",
             "readEventPayload",
             "pollMessages",
             "pollDeferred",
@@ -166,12 +175,33 @@ class OpenApiConfiguration {
         Objects.requireNonNull(event.getProperties().get("headers"))
                 .setAdditionalProperties(new Schema<>().$ref("EventValue"));
         api.getComponents().setSchemas(schemas);
+        completeSecretUrls(api);
         api.getPaths().forEach((path, item) -> item.readOperationsMap().forEach((method, operation) -> {
             completeParameters(path, operation);
             for (int status : errors(method, path, operation)) {
                 operation.getResponses().putIfAbsent(String.valueOf(status), new ApiResponse().$ref(REFUSED + status));
             }
         }));
+        OpenApiHeaders.addTo(api);
+    }
+
+    /** Secret URLs take and return what the paths of events do. */
+    private static void completeSecretUrls(OpenAPI api) {
+        PathItem events = Objects.requireNonNull(api.getPaths().get(ApiPaths.TOPIC + "/events"));
+        PathItem inbox = Objects.requireNonNull(api.getPaths().get(SecretRoute.INBOXES + SECRET));
+        var body = new RequestBody().content(new Content());
+        body.getContent().putAll(events.getPost().getRequestBody().getContent());
+        // An inbox does not unpack this envelope.
+        body.getContent().remove("application/vnd.keptlog.events+json");
+        inbox.getPost().setRequestBody(body);
+        inbox.getPut().setRequestBody(body);
+        Operation link = Objects.requireNonNull(api.getPaths().get(SecretRoute.READ_LINKS + SECRET))
+                .getGet();
+        link.setParameters(events.getGet().getParameters().stream()
+                .filter(parameter -> !parameter.getIn().equals("path"))
+                .toList());
+        link.setResponses(new ApiResponses()
+                .addApiResponse("200", events.getGet().getResponses().get("200")));
     }
 
     // Members and parameters
@@ -231,7 +261,7 @@ class OpenApiConfiguration {
     private static Set<Integer> errors(HttpMethod method, String path, Operation operation) {
         var statuses = new TreeSet<Integer>(Set.of(400));
         boolean needsLogin =
-                operation.getSecurity() == null || !operation.getSecurity().isEmpty();
+                operation.getSecurity() == null || !operation.getSecurity().isEmpty() || path.endsWith(SECRET);
         if (needsLogin) {
             statuses.addAll(List.of(401, 429, 503));
             if (!FOR_EVERY_USER.contains(operation.getOperationId())) {

@@ -6,6 +6,7 @@ import io.keptlog.access.Caller;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.http.edge.RequestId;
+import io.keptlog.http.headers.ReplyHeader;
 import io.keptlog.service.status.ClientRegistry;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
@@ -36,7 +37,7 @@ class RequestInterceptor implements HandlerInterceptor {
         RequestId.echo(request, response);
         Optional<Caller> caller = access.current();
         if (caller.isPresent()) {
-            response.setHeader("Iggy-View", VIEW_OF_ONE_NODE);
+            ReplyHeader.VIEW.set(response, VIEW_OF_ONE_NODE);
             clients.seen(caller.get().userId(), request.getRemoteAddr());
         }
         if (request.getQueryString() != null && request.getMethod().equals("GET")) {

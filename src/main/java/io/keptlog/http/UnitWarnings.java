@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http;
 
-import io.keptlog.http.extras.Warnings;
+import io.keptlog.http.headers.Warning;
 import jakarta.servlet.http.HttpServletResponse;
 import java.util.concurrent.TimeUnit;
 
@@ -22,9 +22,8 @@ public final class UnitWarnings {
 
     public static void expiry(HttpServletResponse response, String field, long micros) {
         if (micros > 0 && micros < TimeUnit.SECONDS.toMicros(1)) {
-            Warnings.add(
+            Warning.SHORT_EXPIRY.add(
                     response,
-                    "short_expiry",
                     "'" + field + "' is " + micros
                             + " microseconds, which is less than a second. A number without a unit means microseconds.");
         }
@@ -39,9 +38,8 @@ public final class UnitWarnings {
     }
 
     private static void unit(HttpServletResponse response, String unit) {
-        Warnings.add(
+        Warning.TIMESTAMP_UNIT.add(
                 response,
-                "timestamp_unit",
                 "The timestamp in 'value' looks like " + unit + ", but it is read as microseconds since 1970.");
     }
 }

@@ -50,7 +50,8 @@ class CrossOriginTest {
         Reply unknown = RawSocket.send(port, "GET", path, "", ALLOWED);
         for (Reply reply : List.of(RawSocket.get(port, path, ALLOWED).refused(400, 404, 500), unknown)) {
             assertThat(reply.header("Access-Control-Allow-Origin")).isEqualTo(ORIGIN);
-            assertThat(reply.header("Access-Control-Expose-Headers")).contains("Iggy-Durability");
+            assertThat(reply.header("Access-Control-Expose-Headers"))
+                    .contains("Iggy-Durability", "Keptlog-Epoch", "Keptlog-Stored-Compression");
         }
     }
 

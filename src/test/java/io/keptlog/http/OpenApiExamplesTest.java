@@ -27,25 +27,20 @@ import tools.jackson.databind.node.ObjectNode;
 @ServerTest
 class OpenApiExamplesTest {
     /** Operations whose examples cannot succeed, because they need a secret, a claim or a real recovery report, and what their errors must say. */
-    private static final Map<String, String> PLACEHOLDERS = Map.of(
-            "login",
-            "Wrong username or password",
-            "loginWithPersonalAccessToken",
-            "begins with kpt_",
-            "refreshToken",
-            "Log in to get a new one",
-            "resolveRecoveryReport",
-            "GET /recovery lists",
-            "acknowledgeClaim",
-            "A claim id has",
-            "extendClaim",
-            "A claim id has",
-            "releaseClaim",
-            "A claim id has",
-            "retryBlockedMessage",
-            "not a dead letter",
-            "skipBlockedMessage",
-            "not a dead letter");
+    private static final Map<String, String> PLACEHOLDERS = Map.ofEntries(
+            Map.entry("login", "Wrong username or password"),
+            Map.entry("loginWithPersonalAccessToken", "begins with kpt_"),
+            Map.entry("refreshToken", "Log in to get a new one"),
+            Map.entry("resolveRecoveryReport", "GET /recovery lists"),
+            Map.entry("acknowledgeClaim", "A claim id has"),
+            Map.entry("extendClaim", "A claim id has"),
+            Map.entry("releaseClaim", "A claim id has"),
+            Map.entry("retryBlockedMessage", "not a dead letter"),
+            Map.entry("skipBlockedMessage", "not a dead letter"),
+            Map.entry("testInbox", "No inbox has this URL"),
+            Map.entry("postToInbox", "No inbox has this URL"),
+            Map.entry("putToInbox", "No inbox has this URL"),
+            Map.entry("readByLink", "This read link is incomplete"));
 
     /** These create the resources that the others need. */
     private static final List<String> FIRST = List.of(

@@ -9,7 +9,7 @@ import io.keptlog.http.WireValues;
 import io.keptlog.http.WireValues.U64;
 import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.RouteExtras;
-import io.keptlog.http.extras.Warnings;
+import io.keptlog.http.headers.Warning;
 import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.catalog.CatalogService.PartitionView;
 import io.keptlog.service.groups.GroupService;
@@ -61,9 +61,8 @@ public class PartitionController {
         boolean ordered = groups.ordersByKey(at.stream(), at.topic());
         catalog.addPartitions(at.stream(), at.topic(), request.partitionsCount());
         if (ordered) {
-            Warnings.add(
+            Warning.KEYS_MOVED.add(
                     response,
-                    "keys_moved",
                     "A group of this topic orders by key. Keys now go to other partitions, so new messages of a key can overtake its unfinished ones.");
         }
     }

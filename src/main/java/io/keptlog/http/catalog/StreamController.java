@@ -20,7 +20,7 @@ import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.FlatUpdate;
 import io.keptlog.http.extras.RouteExtras;
 import io.keptlog.http.extras.SentByIggy;
-import io.keptlog.http.extras.Warnings;
+import io.keptlog.http.headers.Warning;
 import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.catalog.CatalogService.StreamView;
 import io.keptlog.service.status.ClusterService;
@@ -147,7 +147,7 @@ public class StreamController {
     }
 
     private void warn(Identifier stream, HttpServletResponse response) {
-        cluster.warnings(stream).forEach(w -> response.addHeader(Warnings.HEADER, w.code()));
+        Warning.addAll(response, cluster.warnings(stream));
     }
 
     public record StreamReply(

@@ -19,7 +19,7 @@ import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.FlatUpdate;
 import io.keptlog.http.extras.RouteExtras;
 import io.keptlog.http.extras.SentByIggy;
-import io.keptlog.http.extras.Warnings;
+import io.keptlog.http.headers.Warning;
 import io.keptlog.service.Micros;
 import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.catalog.CatalogService.TopicView;
@@ -106,17 +106,15 @@ public class TopicController {
             TopicView topic, TopicSettings settings, HttpServletRequest http, HttpServletResponse response) {
         JsonNode body = RouteExtras.body(http);
         if (differs(body.path("replication_factor"), topic.copies())) {
-            Warnings.add(
+            Warning.IGNORED.add(
                     response,
-                    "ignored",
                     "The member 'replication_factor' has no effect: the topic has " + topic.copies()
                             + (topic.copies() == 1 ? " copy" : " copies")
                             + " of each message. In a cluster, the stream's option write_quorum sets the number.");
         }
         if (differs(body.path("partitions_count"), topic.partitions().size())) {
-            Warnings.add(
+            Warning.IGNORED.add(
                     response,
-                    "ignored",
                     "The member 'partitions_count' has no effect here: the topic keeps "
                             + topic.partitions().size()
                             + ". Add or remove partitions at the topic's path /partitions.");
@@ -128,8 +126,7 @@ public class TopicController {
                     && !value.equals(option)
                     && topic.options().stream()
                             .noneMatch(o -> o.key().equals(key) && o.value().equals(value))) {
-                Warnings.add(
-                        response, "ignored", "The member '" + key + "' has no effect, because 'options' sets it too.");
+                Warning.IGNORED.add(response, "The member '" + key + "' has no effect, because 'options' sets it too.");
             }
         });
         if (settings.members().containsKey(EXPIRY) || settings.options().containsKey(EXPIRY)) {

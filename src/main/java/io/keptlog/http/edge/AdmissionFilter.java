@@ -9,6 +9,7 @@ import io.keptlog.http.edge.BoundedRequest.Bounds;
 import io.keptlog.http.edge.BoundedRequest.LineLength;
 import io.keptlog.http.edge.BoundedRequest.SizeAndSpeed;
 import io.keptlog.http.edge.FastRoute.Body;
+import io.keptlog.http.headers.ReplyHeader;
 import jakarta.servlet.FilterChain;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpFilter;
@@ -182,7 +183,7 @@ final class AdmissionFilter extends HttpFilter {
             return null;
         }
         return ContentCoding.parse(encoding).filter(coding -> messages).orElseThrow(() -> {
-            response.setHeader(HttpHeaders.ACCEPT_ENCODING, messages ? ContentCoding.ALL : "identity");
+            ReplyHeader.ACCEPT_ENCODING.set(response, messages ? ContentCoding.ALL : "identity");
             return new KeptlogException(
                     ErrorCode.UNSUPPORTED_MEDIA_TYPE,
                     messages

@@ -3,12 +3,14 @@ package io.keptlog.http.edge;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.http.headers.ReplyHeader;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.apache.catalina.Globals;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpHeaders;
@@ -32,32 +34,8 @@ final class CrossOrigin {
     private static final Duration PREFLIGHT_CACHED = Duration.ofHours(1);
     private static final List<String> METHODS = List.of("GET", "HEAD", "POST", "PUT", "DELETE");
     private static final Set<String> CHANGE_NOTHING = Set.of("GET", "HEAD", "OPTIONS");
-    private static final List<String> EXPOSED = List.of(
-            HttpHeaders.ALLOW,
-            HttpHeaders.CONTENT_DISPOSITION,
-            HttpHeaders.RETRY_AFTER,
-            "Iggy-Durability",
-            "Iggy-View",
-            "Keptlog-Claim-Id",
-            "Keptlog-Ack",
-            "Keptlog-Order",
-            "Keptlog-Content-Type",
-            "Keptlog-Content-Type-Base64",
-            "Keptlog-Count",
-            "Keptlog-Cursor",
-            "Keptlog-Partitions-Count",
-            "Keptlog-Delivery-Count",
-            "Keptlog-Lease-Expired",
-            "Keptlog-First-Offset",
-            "Keptlog-Gap",
-            "Keptlog-Key",
-            "Keptlog-Key-Base64",
-            "Keptlog-Lease-Ms",
-            "Keptlog-Next-Offset",
-            "Keptlog-Offset",
-            "Keptlog-Partition",
-            "Keptlog-Warning",
-            RequestId.HEADER);
+    private static final List<String> EXPOSED =
+            Stream.of(ReplyHeader.values()).map(ReplyHeader::wireName).toList();
 
     private final Processor processor = new Processor();
     /** Null when no origin is allowed. */

@@ -3,6 +3,7 @@ package io.keptlog.http.edge;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.http.headers.ReplyHeader;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
@@ -74,13 +75,13 @@ public final class ErrorWriter {
         response.setStatus(status);
         response.setContentType(MediaType.APPLICATION_JSON_VALUE);
         if (status == 401) {
-            response.setHeader(HttpHeaders.WWW_AUTHENTICATE, "Bearer");
+            ReplyHeader.WWW_AUTHENTICATE.set(response, "Bearer");
             if (wantsBasicChallenge(request)) {
-                response.addHeader(HttpHeaders.WWW_AUTHENTICATE, "Basic realm=\"Keptlog\", charset=\"UTF-8\"");
+                ReplyHeader.WWW_AUTHENTICATE.add(response, "Basic realm=\"Keptlog\", charset=\"UTF-8\"");
             }
         }
         if (error.retryAfterSeconds() > 0) {
-            response.setHeader(HttpHeaders.RETRY_AFTER, Integer.toString(error.retryAfterSeconds()));
+            ReplyHeader.RETRY_AFTER.set(response, Integer.toString(error.retryAfterSeconds()));
         }
         byte[] body = toJson(
                 error,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.edge;
 
+import io.keptlog.http.headers.ReplyHeader;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.util.HexFormat;
@@ -14,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * header.
  */
 public final class RequestId {
-    public static final String HEADER = "X-Request-Id";
+    public static final String HEADER = ReplyHeader.REQUEST_ID.wireName();
 
     /** Other characters could have a meaning in headers, logs or HTML. */
     private static final Pattern PLAIN = Pattern.compile("[a-zA-Z0-9._:-]{1,64}");
@@ -25,7 +26,7 @@ public final class RequestId {
     public static void echo(HttpServletRequest request, HttpServletResponse response) {
         String given = request.getHeader(HEADER);
         if (given != null && PLAIN.matcher(given).matches()) {
-            response.setHeader(HEADER, given);
+            ReplyHeader.REQUEST_ID.set(response, given);
         }
     }
 
@@ -36,7 +37,7 @@ public final class RequestId {
             return named;
         }
         String made = HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextLong());
-        response.setHeader(HEADER, made);
+        ReplyHeader.REQUEST_ID.set(response, made);
         return made;
     }
 }

@@ -4,10 +4,10 @@ package io.keptlog.http.edge;
 import io.keptlog.access.Caller;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.http.headers.ReplyHeader;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
-import org.springframework.http.HttpHeaders;
 
 /** Serves the URLs whose path has a secret instead of credentials. */
 public interface SecretRoute {
@@ -22,7 +22,7 @@ public interface SecretRoute {
 
     /** The error for any other method. */
     default KeptlogException notAllowed(HttpServletResponse response) {
-        response.setHeader(HttpHeaders.ALLOW, methods());
+        ReplyHeader.ALLOW.set(response, methods());
         return new KeptlogException(ErrorCode.METHOD_NOT_ALLOWED, "This URL only accepts " + methods() + ".");
     }
 

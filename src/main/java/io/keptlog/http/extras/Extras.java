@@ -5,6 +5,7 @@ import com.google.common.base.Suppliers;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
+import io.keptlog.http.headers.Warning;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.util.Collection;
@@ -84,9 +85,8 @@ public final class Extras {
         if (meant != null && meant.isMissedBy(value)) {
             throw refusal(kind, field, meant.advice());
         }
-        Warnings.add(
+        Warning.IGNORED.add(
                 response,
-                "ignored",
                 "The " + kind + " '" + field + "' has no effect here." + (meant == null ? "" : " " + meant.advice()));
     }
 

@@ -17,7 +17,7 @@ import io.keptlog.http.edge.FastRoute;
 import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.Extras;
 import io.keptlog.http.extras.StrictBody;
-import io.keptlog.http.extras.Warnings;
+import io.keptlog.http.headers.Warning;
 import io.keptlog.service.groups.ClaimService;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.service.groups.ClaimService.Receipt;
@@ -241,10 +241,8 @@ class ClaimController {
                 .onMalformedInput(CodingErrorAction.REPLACE)
                 .encode(rest, kept, true)
                 .isOverflow()) {
-            Warnings.add(
-                    response,
-                    "reason_cut",
-                    "Only the first " + ClaimCall.REASON_MAX_BYTES + " bytes of 'reason' are kept.");
+            Warning.REASON_CUT.add(
+                    response, "Only the first " + ClaimCall.REASON_MAX_BYTES + " bytes of 'reason' are kept.");
         }
         return new String(kept.array(), 0, kept.position(), StandardCharsets.UTF_8);
     }

@@ -27,7 +27,8 @@ import io.keptlog.http.edge.ClosedByClient;
 import io.keptlog.http.edge.RequestBudget;
 import io.keptlog.http.extras.Extras;
 import io.keptlog.http.extras.Setting;
-import io.keptlog.http.extras.Warnings;
+import io.keptlog.http.headers.ReplyHeader;
+import io.keptlog.http.headers.Warning;
 import io.keptlog.http.read.PollHandler;
 import io.keptlog.http.read.ReadEventsHandler;
 import io.keptlog.service.groups.ClaimService;
@@ -123,7 +124,7 @@ class ClaimHandler {
             return;
         }
         if (wanted.prefetch() != null) {
-            response.setHeader("Keptlog-Order", WireValues.word(claimed.order()));
+            ReplyHeader.ORDER.set(response, WireValues.word(claimed.order()));
         }
         boolean written = false;
         try {
@@ -152,7 +153,7 @@ class ClaimHandler {
         if (claimId != null && !claimId.isEmpty()) {
             Receipt receipt = claims.settle(
                     wanted.name(), claimId, token -> new ClaimCall.Acknowledge(wanted.userId(), token, null));
-            response.setHeader("Keptlog-Ack", ReceiptReply.of(receipt).header());
+            ReplyHeader.ACK.set(response, ReceiptReply.of(receipt).header());
         }
     }
 
@@ -167,10 +168,8 @@ class ClaimHandler {
                 }
             });
         } catch (Gone e) {
-            Warnings.add(
-                    response,
-                    "not_claimed",
-                    "The client closed its side of the connection during the wait, so nothing was claimed.");
+            Warning.NOT_CLAIMED.add(
+                    response, "The client closed its side of the connection during the wait, so nothing was claimed.");
             return null;
         }
     }
@@ -285,8 +284,8 @@ class ClaimHandler {
     }
 
     private static void addGap(HttpServletResponse response, Gap gap) {
-        response.addHeader(
-                "Keptlog-Gap",
+        ReplyHeader.GAP.add(
+                response,
                 "from=" + gap.fromOffset() + ", to=" + gap.toOffset() + ", reason="
                         + gap.reason().wireName());
     }
@@ -295,18 +294,19 @@ class ClaimHandler {
             Claimed claimed, RecordReader message, EventAttributes attributes, HttpServletResponse response)
             throws IOException {
         if (claimed.grant().pastOrNone().leaseExpired()) {
-            response.setHeader("Keptlog-Lease-Expired", "true");
+            ReplyHeader.LEASE_EXPIRED.set(response, "true");
         }
-        response.setHeader("Keptlog-Claim-Id", claimed.claimId());
-        response.setHeader("Keptlog-Lease-Ms", Long.toString(claimed.grant().leaseMillis()));
-        response.setHeader("Keptlog-Partition", Integer.toString(claimed.partitionId()));
-        response.setHeader("Keptlog-Offset", Long.toString(claimed.grant().offsets()[0]));
-        response.setHeader(
-                "Keptlog-Delivery-Count", Integer.toString(claimed.grant().deliveries()[0]));
-        setBytes(response, "Keptlog-Key", attributes.key());
+        ReplyHeader.CLAIM_ID.set(response, claimed.claimId());
+        ReplyHeader.LEASE_MS.set(response, Long.toString(claimed.grant().leaseMillis()));
+        ReplyHeader.PARTITION.set(response, Integer.toString(claimed.partitionId()));
+        ReplyHeader.OFFSET.set(response, Long.toString(claimed.grant().offsets()[0]));
+        ReplyHeader.DELIVERY_COUNT.set(
+                response, Integer.toString(claimed.grant().deliveries()[0]));
+        setBytes(response, ReplyHeader.KEY, ReplyHeader.KEY_BASE64, attributes.key());
         setBytes(
                 response,
-                "Keptlog-Content-Type",
+                ReplyHeader.CONTENT_TYPE,
+                ReplyHeader.CONTENT_TYPE_BASE64,
                 attributes.contentType() == null
                         ? null
                         : attributes.contentType().getBytes(UTF_8));
@@ -315,21 +315,21 @@ class ClaimHandler {
     }
 
     /** As it is if that is text that a header can carry, else as base64 under a longer name. */
-    private static void setBytes(HttpServletResponse response, String name, byte @Nullable [] value) {
+    private static void setBytes(
+            HttpServletResponse response, ReplyHeader asText, ReplyHeader asBase64, byte @Nullable [] value) {
         if (value == null) {
             return;
         }
         String chars = new String(value, ISO_8859_1);
         if (value.length > HEADER_MAX_BYTES) {
-            Warnings.add(
+            Warning.HEADER_TOO_LONG.add(
                     response,
-                    "header_too_long",
-                    name + " is left out, because it has more than " + HEADER_MAX_BYTES
+                    asText.wireName() + " is left out, because it has more than " + HEADER_MAX_BYTES
                             + " bytes. Claim as JSON to get it.");
         } else if (Utf8.isWellFormed(value) && !NOT_FOR_A_HEADER.matcher(chars).find()) {
-            response.setHeader(name, chars);
+            asText.set(response, chars);
         } else {
-            response.setHeader(name + "-Base64", Base64.getEncoder().encodeToString(value));
+            asBase64.set(response, Base64.getEncoder().encodeToString(value));
         }
     }
 }

@@ -18,7 +18,7 @@ import io.keptlog.http.edge.ApiPaths;
 import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.Extras;
 import io.keptlog.http.extras.StrictBody;
-import io.keptlog.http.extras.Warnings;
+import io.keptlog.http.headers.Warning;
 import io.keptlog.http.read.ReadEventsHandler;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.service.groups.JobService;
@@ -148,12 +148,11 @@ public class JobController {
         Selection selection = selection(body);
         Outcome outcome = jobs.decide(name, Action.RETRY, selection, body.onlyCounts());
         if (selection.state() == JobState.HELD) {
-            Warnings.add(
+            Warning.JOBS_HELD.add(
                     response,
-                    "jobs_held",
                     "A held job cannot pass the earlier one of its key. Retry or skip that one, and it follows.");
         } else if (outcome.groupIsPaused() && outcome.count() > 0) {
-            Warnings.add(response, "group_paused", "The group is paused, so these jobs come when it is resumed.");
+            Warning.GROUP_PAUSED.add(response, "The group is paused, so these jobs come when it is resumed.");
         }
         return reply(request, body, selection, outcome);
     }

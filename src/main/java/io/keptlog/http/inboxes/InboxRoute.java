@@ -15,7 +15,8 @@ import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.edge.ErrorWriter;
 import io.keptlog.http.edge.FastRoute;
 import io.keptlog.http.edge.SecretRoute;
-import io.keptlog.http.extras.Warnings;
+import io.keptlog.http.headers.ReplyHeader;
+import io.keptlog.http.headers.Warning;
 import io.keptlog.http.send.EventRules;
 import io.keptlog.http.send.SendEventsHandler;
 import io.keptlog.service.inboxes.InboxActivity;
@@ -26,7 +27,6 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
-import org.springframework.http.HttpHeaders;
 import org.springframework.stereotype.Component;
 
 /** Handles the requests to an inbox's URL. It never parses the query, so that nothing a sender puts there can make a request fail. */
@@ -76,9 +76,9 @@ class InboxRoute implements SecretRoute {
             case "GET", "HEAD" -> response.setContentLength(0);
             case "OPTIONS" -> {
                 // The handshake of CloudEvents' webhooks.
-                response.setHeader(HttpHeaders.ALLOW, methods());
-                response.setHeader("WebHook-Allowed-Origin", "*");
-                response.setHeader("WebHook-Allowed-Rate", "*");
+                ReplyHeader.ALLOW.set(response, methods());
+                ReplyHeader.WEBHOOK_ALLOWED_ORIGIN.set(response, "*");
+                ReplyHeader.WEBHOOK_ALLOWED_RATE.set(response, "*");
                 response.setContentLength(0);
             }
             default -> throw notAllowed(response);
@@ -115,8 +115,8 @@ class InboxRoute implements SecretRoute {
         String value = Secrets.hidden(partOfUrl);
         if (value.length() > EventAttributes.VALUE_MAX_BYTES) {
             value = value.substring(0, EventAttributes.VALUE_MAX_BYTES);
-            Warnings.add(
-                    response, "header_cut", "Only the first " + value.length() + " bytes of " + name + " were stored.");
+            Warning.HEADER_CUT.add(
+                    response, "Only the first " + value.length() + " bytes of " + name + " were stored.");
         }
         return new Header(name.getBytes(ISO_8859_1), value.getBytes(ISO_8859_1));
     }

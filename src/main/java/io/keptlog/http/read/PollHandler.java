@@ -20,7 +20,8 @@ import io.keptlog.http.codec.PollWriter;
 import io.keptlog.http.edge.Accept;
 import io.keptlog.http.edge.ClosedByClient;
 import io.keptlog.http.edge.RequestBudget;
-import io.keptlog.http.extras.Warnings;
+import io.keptlog.http.headers.ReplyHeader;
+import io.keptlog.http.headers.Warning;
 import io.keptlog.service.read.LiveReaders;
 import io.keptlog.service.read.PollService;
 import io.keptlog.service.read.PollService.PollRequest;
@@ -164,9 +165,8 @@ public class PollHandler {
         BooleanSupplier gone = () -> {
             boolean closed = ClosedByClient.test(request);
             if (closed) {
-                Warnings.add(
+                Warning.OFFSET_NOT_STORED.add(
                         response,
-                        "offset_not_stored",
                         "The client closed its side of the connection during the wait, so auto_commit had no effect.");
             }
             return closed;
@@ -185,9 +185,8 @@ public class PollHandler {
         if (request.getParameter("partition_id") == null) {
             int partitions = polls.partitionsCount(poll);
             if (partitions > 1) {
-                Warnings.add(
+                Warning.ONLY_PARTITION_0.add(
                         response,
-                        "only_partition_0",
                         "The topic has " + partitions
                                 + " partitions, and a poll without 'partition_id' reads only partition 0.");
             }
@@ -196,9 +195,8 @@ public class PollHandler {
             case TIMESTAMP -> UnitWarnings.timestamp(response, poll.start().value());
             case FIRST, LAST, NEXT -> {
                 if (WireValues.u64(request.getParameter("value"), "value", 0) != 0) {
-                    Warnings.add(
+                    Warning.IGNORED.add(
                             response,
-                            "ignored",
                             "The query parameter 'value' has an effect only with kind=offset or kind=timestamp.");
                 }
             }
@@ -358,14 +356,14 @@ public class PollHandler {
     private void replyRaw(Polled polled, HttpServletResponse response) throws IOException {
         Slice slice = polled.slice();
         response.setContentType(MediaType.APPLICATION_OCTET_STREAM_VALUE);
-        response.setHeader("Keptlog-First-Offset", Long.toUnsignedString(slice.startOffset()));
-        response.setHeader("Keptlog-Next-Offset", Long.toUnsignedString(slice.nextOffset()));
-        response.setHeader("Keptlog-Epoch", Long.toUnsignedString(slice.epoch()));
-        response.setHeader("Keptlog-Count", Integer.toString(slice.count()));
+        ReplyHeader.FIRST_OFFSET.set(response, Long.toUnsignedString(slice.startOffset()));
+        ReplyHeader.NEXT_OFFSET.set(response, Long.toUnsignedString(slice.nextOffset()));
+        ReplyHeader.EPOCH.set(response, Long.toUnsignedString(slice.epoch()));
+        ReplyHeader.COUNT.set(response, Integer.toString(slice.count()));
         Gap gap = polled.gap();
         if (gap != null) {
-            response.setHeader(
-                    "Keptlog-Gap",
+            ReplyHeader.GAP.set(
+                    response,
                     "from=" + Long.toUnsignedString(gap.fromOffset()) + ", to="
                             + Long.toUnsignedString(gap.toOffset()) + ", reason="
                             + gap.reason().wireName());

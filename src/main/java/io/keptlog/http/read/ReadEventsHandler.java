@@ -23,6 +23,7 @@ import io.keptlog.http.edge.Accept;
 import io.keptlog.http.edge.CompressedReply;
 import io.keptlog.http.edge.RequestBudget;
 import io.keptlog.http.extras.Extras;
+import io.keptlog.http.headers.ReplyHeader;
 import io.keptlog.service.read.EventPage;
 import io.keptlog.service.read.EventReadService;
 import io.keptlog.service.read.EventReadService.From;
@@ -40,7 +41,6 @@ import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.springframework.http.HttpHeaders;
 import org.springframework.http.MediaType;
 import org.springframework.stereotype.Component;
 import org.springframework.web.HttpMediaTypeNotAcceptableException;
@@ -48,7 +48,6 @@ import org.springframework.web.HttpMediaTypeNotAcceptableException;
 /** Handles one read of events, from its query to its reply, which is written from stored bytes straight to the response. Keeps no state. */
 @Component
 public class ReadEventsHandler {
-    private static final String CURSOR = "Keptlog-Cursor";
     /** With the cursor in a header, a reader that is behind can ask again while the body arrives. Proxies refuse long headers. */
     private static final int EARLY_CURSOR_MAX_CHARS = 2 << 10;
 
@@ -131,7 +130,7 @@ public class ReadEventsHandler {
                 if (pages.size() > 1
                         && last.count() == wanted.limit()
                         && last.cursor().length() <= EARLY_CURSOR_MAX_CHARS) {
-                    response.setHeader(CURSOR, last.cursor());
+                    ReplyHeader.CURSOR.set(response, last.cursor());
                 }
                 response.setContentLengthLong(RecordsWriter.lengthOf(pages, codecs));
                 records.writePages(pages, codecs, response.getOutputStream());
@@ -144,7 +143,7 @@ public class ReadEventsHandler {
             boolean lines = !form.getSubtype().equals("json") && form.getSubtypeSuffix() == null;
             response.setContentType(form.toString());
             if (lines) {
-                response.setHeader(CURSOR, page.cursor());
+                ReplyHeader.CURSOR.set(response, page.cursor());
             }
             CompressedReply.write(request, response, page.storedBytes() >= COMPRESS_FROM_BYTES, out -> {
                 if (lines) {
@@ -186,9 +185,8 @@ public class ReadEventsHandler {
                 && SENDABLE_TYPE.matcher(type).matches()
                 && !type.toLowerCase(Locale.ROOT).contains("script");
         response.setContentType(harmless ? type : MediaType.APPLICATION_OCTET_STREAM_VALUE);
-        response.setHeader(
-                HttpHeaders.CONTENT_DISPOSITION,
-                "attachment; filename=\"event-" + partitionId + "-" + message.offset() + "\"");
+        ReplyHeader.CONTENT_DISPOSITION.set(
+                response, "attachment; filename=\"event-" + partitionId + "-" + message.offset() + "\"");
         response.setHeader("Content-Security-Policy", "sandbox; default-src 'none'");
         response.setContentLength(message.payloadLength());
     }

@@ -8,7 +8,8 @@ import io.keptlog.domain.Durability.Evidence;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.http.WireValues;
-import io.keptlog.http.extras.Warnings;
+import io.keptlog.http.headers.ReplyHeader;
+import io.keptlog.http.headers.Warning;
 import io.keptlog.service.archive.ArchiveService;
 import io.keptlog.service.send.ProduceService;
 import io.keptlog.service.send.ProduceService.Content;
@@ -28,7 +29,6 @@ import tools.jackson.databind.util.RawValue;
 /** Writes the reply to a request that has sent messages or events, after the archive has them if the request asks for that. */
 @Component
 public final class Confirmations {
-    private static final String DURABILITY_REACHED = "Iggy-Durability";
     private static final int REPLY_CHARS = 320;
 
     private final ArchiveService archive;
@@ -87,7 +87,7 @@ public final class Confirmations {
     static void replyAccepted(HttpServletResponse response, Content content) {
         warn(response, content);
         response.setStatus(HttpServletResponse.SC_ACCEPTED);
-        response.setHeader(DURABILITY_REACHED, "none");
+        ReplyHeader.DURABILITY.set(response, "none");
         response.setContentLength(0);
     }
 
@@ -114,7 +114,7 @@ public final class Confirmations {
         if (!receipts.isEmpty()) {
             Durability policy = receipts.getFirst().policy();
             Durability level = options.wanted() == null ? policy : policy.atLeast(options.wanted());
-            response.setHeader(DURABILITY_REACHED, options.archived() ? WriteHeaders.ARCHIVED : level.wireName());
+            ReplyHeader.DURABILITY.set(response, options.archived() ? WriteHeaders.ARCHIVED : level.wireName());
         }
         response.setContentType(MediaType.APPLICATION_JSON_VALUE);
         response.setContentLength(body.length);
@@ -130,14 +130,12 @@ public final class Confirmations {
 
     private static void warn(HttpServletResponse response, Content content) {
         if (content == Content.DIFFERS) {
-            Warnings.add(
+            Warning.CONTENT_DIFFERS.add(
                     response,
-                    "content_differs",
                     "Other messages are stored under sequence numbers of this request. They stay, and these were not stored.");
         } else if (content == Content.NOT_COMPARED) {
-            Warnings.add(
+            Warning.CONTENT_NOT_COMPARED.add(
                     response,
-                    "content_not_compared",
                     "Sequence numbers of this request were used before, and their messages could not be read to compare them.");
         }
     }

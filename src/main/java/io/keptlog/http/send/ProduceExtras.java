@@ -9,7 +9,7 @@ import io.keptlog.domain.Durability;
 import io.keptlog.http.codec.ExtraMembers;
 import io.keptlog.http.extras.Extras;
 import io.keptlog.http.extras.Setting;
-import io.keptlog.http.extras.Warnings;
+import io.keptlog.http.headers.Warning;
 import io.keptlog.service.send.DeliveryTime;
 import io.keptlog.service.send.ProduceService.Destination;
 import io.keptlog.service.send.ProduceService.Partitioning;
@@ -71,9 +71,8 @@ record ProduceExtras(
         for (String header : IDEMPOTENCY_KEYS) {
             if (request.getHeader(header) != null) {
                 // Not refused, because some clients and gateways add it to every POST.
-                Warnings.add(
+                Warning.IGNORED.add(
                         response,
-                        "ignored",
                         "The header '" + header
                                 + "' has no effect here, so a retry is stored again. Send to the topic's /events instead.");
             }

@@ -8,7 +8,7 @@ import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.codec.ProduceCodec;
 import io.keptlog.http.codec.ProduceCodec.ProduceBody;
 import io.keptlog.http.edge.MessageBody;
-import io.keptlog.http.extras.Warnings;
+import io.keptlog.http.headers.Warning;
 import io.keptlog.http.send.ProduceExtras.Form;
 import io.keptlog.service.FormatGate;
 import io.keptlog.service.send.EventBatches.Stored;
@@ -128,10 +128,8 @@ class ProduceHandler {
 
     private static void warnIfKeyIsDropped(Partitioning partitioning, boolean storesKey, HttpServletResponse response) {
         if (!storesKey && partitioning instanceof Partitioning.MessagesKey) {
-            Warnings.add(
-                    response,
-                    "key_not_stored",
-                    "The key chose the partition, but keys are stored only after every broker is upgraded.");
+            Warning.KEY_NOT_STORED.add(
+                    response, "The key chose the partition, but keys are stored only after every broker is upgraded.");
         }
     }
 
@@ -164,9 +162,8 @@ class ProduceHandler {
 
             @Override
             public void notText(String found) {
-                Warnings.add(
+                Warning.NOT_TEXT.add(
                         response,
-                        "not_text",
                         "The body looks like " + found + ", but was split at line feeds as it is. Send UTF-8, and name"
                                 + " a compression in Content-Encoding.");
             }

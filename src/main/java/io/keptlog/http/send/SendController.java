@@ -10,6 +10,7 @@ import io.keptlog.http.WireValues;
 import io.keptlog.http.edge.ApiPaths;
 import io.keptlog.http.edge.FastRoute;
 import io.keptlog.http.extras.ChecksExtras;
+import io.keptlog.http.headers.ReplyHeader;
 import io.keptlog.service.send.EventSendService;
 import io.keptlog.service.send.ProduceService;
 import io.swagger.v3.oas.annotations.Operation;
@@ -33,8 +34,6 @@ import org.springframework.web.bind.annotation.RestController;
 @RestController
 @RequestMapping(ApiPaths.TOPIC)
 class SendController {
-    private static final String PARTITIONS_COUNT = "Keptlog-Partitions-Count";
-
     private final ProduceHandler produce;
     private final SendEventsHandler sender;
     private final ProduceService messages;
@@ -75,7 +74,7 @@ class SendController {
     void sendEvents(HttpServletRequest request, HttpServletResponse response) throws IOException {
         Topic at = resources.topic(request, AccessControl::sendMessages);
         // A client that computes partitions needs their number, also if it may not read the topic.
-        response.setIntHeader(PARTITIONS_COUNT, events.partitionsCount(at.stream(), at.topic()));
+        ReplyHeader.PARTITIONS_COUNT.set(response, Integer.toString(events.partitionsCount(at.stream(), at.topic())));
         sender.serve(at, resources.afterWaits(request, at, AccessControl::sendMessages), request, response);
     }
 

@@ -20,7 +20,8 @@ import io.keptlog.http.codec.EventForm.Split;
 import io.keptlog.http.edge.HttpSettings;
 import io.keptlog.http.edge.MessageBody;
 import io.keptlog.http.extras.Extras;
-import io.keptlog.http.extras.Warnings;
+import io.keptlog.http.headers.ReplyHeader;
+import io.keptlog.http.headers.Warning;
 import io.keptlog.service.send.DeliveryTime;
 import io.keptlog.service.send.EventBatches;
 import io.keptlog.service.send.EventBatches.Stored;
@@ -46,7 +47,6 @@ public class SendEventsHandler {
     private static final String KEY = "Keptlog-Key";
     private static final String PARTITION = "Keptlog-Partition";
     private static final String MESSAGE_ID = "Keptlog-Message-Id";
-    private static final String STORED_COMPRESSION = "Keptlog-Stored-Compression";
     private static final String IDEMPOTENCY_KEY = "Idempotency-Key";
     private static final Extras.Known KNOWN = new Extras.Known(
             Set.of(
@@ -109,9 +109,8 @@ public class SendEventsHandler {
                 parameter(request, "keep_headers"));
         byte[] idempotencyKey = idempotencyKey(request, rules, options);
         if (idempotencyKey == null && rules.idPointer() == null && request.getHeader("X-" + IDEMPOTENCY_KEY) != null) {
-            Warnings.add(
+            Warning.IGNORED.add(
                     response,
-                    "ignored",
                     "The header 'X-Idempotency-Key' has no effect, so a retry is stored again. Send Idempotency-Key, or add id_from=X-Idempotency-Key to the URL.");
         }
         EventForm form = form(request, rules, records, idempotencyKey != null);
@@ -177,7 +176,8 @@ public class SendEventsHandler {
         try (EventBatches batches = events.begin(send, check, body::reserve)) {
             if (form.split() == Split.RECORDS && batches.compression() != StoredCompression.NONE) {
                 // Tells the client that compressing its requests is worthwhile.
-                response.setHeader(STORED_COMPRESSION, batches.compression().wireName());
+                ReplyHeader.STORED_COMPRESSION.set(
+                        response, batches.compression().wireName());
             }
             var doubts = new Doubts(0, 0, 0, false);
             KeptlogException failure = null;
@@ -198,9 +198,8 @@ public class SendEventsHandler {
                         lines == null ? failure : failure.with("stored_lines", lines), stored.receipts());
             }
             if (batches.replaysDeadLetters()) {
-                Warnings.add(
+                Warning.DEAD_LETTERS_REPLAYED.add(
                         response,
-                        "dead_letters_replayed",
                         "These events are dead letters from this topic, and every group of the topic gets them again. To repeat them for one group, claim them from the dead letter topic.");
             }
             warn(response, doubts, stored.events());
@@ -214,20 +213,16 @@ public class SendEventsHandler {
 
     private static void warn(HttpServletResponse response, Doubts doubts, long events) {
         if (doubts.withoutKey() > 0) {
-            Warnings.add(
-                    response,
-                    "no_key",
-                    "'key_from' found no key in " + doubts.withoutKey() + " of " + events + " events.");
+            Warning.NO_KEY.add(
+                    response, "'key_from' found no key in " + doubts.withoutKey() + " of " + events + " events.");
         }
         if (doubts.oneLineWithCr()) {
-            Warnings.add(
+            Warning.ONE_LINE.add(
                     response,
-                    "one_line",
                     "The body was stored as one event, because a CR alone does not end a line. Use LF or CRLF.");
         } else if (doubts.notJson() > 0) {
-            Warnings.add(
+            Warning.NOT_JSON.add(
                     response,
-                    "not_json",
                     doubts.notJson() + " of " + events
                             + " lines are not valid JSON and were stored as text, first line "
                             + (doubts.firstNotJson() + 1) + ". For a JSON array, send split=array.");

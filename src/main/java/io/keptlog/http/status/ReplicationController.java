@@ -21,7 +21,7 @@ import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
 import io.keptlog.http.WireValues;
-import io.keptlog.http.extras.Warnings;
+import io.keptlog.http.headers.Warning;
 import io.keptlog.service.status.ClusterService;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.Parameter;
@@ -198,7 +198,7 @@ class ReplicationController {
                 required(policies.bookkeeperEnsemble(), "bookkeeperEnsemble"),
                 required(policies.bookkeeperWriteQuorum(), "bookkeeperWriteQuorum"),
                 required(policies.bookkeeperAckQuorum(), "bookkeeperAckQuorum"));
-        cluster.warnings(stream).forEach(w -> response.addHeader(Warnings.HEADER, w.code()));
+        Warning.addAll(response, cluster.warnings(stream));
     }
 
     @Operation(

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.http.headers.ReplyHeader;
 import io.keptlog.service.status.SnapshotService;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.media.Content;
@@ -23,7 +24,6 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
-import org.springframework.http.HttpHeaders;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RequestBody;
 import org.springframework.web.bind.annotation.RestController;
@@ -73,9 +73,8 @@ class SnapshotController {
         }
         try {
             response.setContentType(ZIP);
-            response.setHeader(
-                    HttpHeaders.CONTENT_DISPOSITION,
-                    "attachment; filename=\"keptlog_snapshot_" + TIME.format(clock.instant()) + ".zip\"");
+            ReplyHeader.CONTENT_DISPOSITION.set(
+                    response, "attachment; filename=\"keptlog_snapshot_" + TIME.format(clock.instant()) + ".zip\"");
             snapshots.write(request.contents(), request.deflated(), response.getOutputStream());
         } finally {
             inWork.set(false);

@@ -4,6 +4,7 @@ package io.keptlog.http.extras;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.keptlog.http.headers.Warning;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
@@ -36,14 +37,14 @@ class ExtrasTest {
     @Test
     void warningsAreFewShortAndPlainText() {
         var response = new MockHttpServletResponse();
-        Warnings.add(response, "odd", "a\r\n\"ü");
+        Warning.IGNORED.add(response, "a\r\n\"ü");
         for (int i = 0; i < 100; i++) {
-            Warnings.add(response, "long", i / 2 + "x".repeat(1000));
+            Warning.NO_KEY.add(response, i / 2 + "x".repeat(1000));
         }
-        assertThat(response.getHeaders(Warnings.HEADER))
+        assertThat(response.getHeaders("Keptlog-Warning"))
                 .hasSize(8)
                 .doesNotHaveDuplicates()
-                .startsWith("odd; reason=\"a????\"")
+                .startsWith("ignored; reason=\"a????\"")
                 .allMatch(warning -> warning.length() < 300);
     }
 }

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.headers;
+
+import io.keptlog.domain.QuorumPolicy;
+import jakarta.servlet.http.HttpServletResponse;
+import java.util.Collection;
+import java.util.List;
+import java.util.Locale;
+
+/**
+ * Every warning of a reply, except those of a {@link QuorumPolicy}. An entry here is all that a new warning needs: it then appears in
+ * docs/reference/warnings.md. Its code is its name in lower case, so never rename one.
+ *
+ * <p>Each warning is a {@link ReplyHeader#WARNING} of its own: {@code code; reason="A sentence."}. That is a list member of RFC 9651, so
+ * warnings can still be told apart when a client joins them with commas.
+ */
+public enum Warning {
+    IGNORED(
+            "A member, query parameter or header had no effect. The reason names it. For `replication_factor`, it also says how many"
+                    + " copies the topic has."),
+    SHORT_EXPIRY(
+            "`message_expiry` or a token's `expiry` is less than a second. A number without a unit means microseconds."),
+    KEYS_MOVED(
+            "Partitions were added to a topic whose group orders by key. Keys now go to other partitions, so new messages of a key"
+                    + " can overtake its unfinished ones."),
+
+    // Sending
+    CONTENT_DIFFERS(
+            "An idempotent producer has used sequence numbers again, with other messages. The earlier messages stay, and those"
+                    + " of this request were not stored."),
+    CONTENT_NOT_COMPARED(
+            "An idempotent producer has used sequence numbers again, and the earlier messages could not be read to compare"
+                    + " them. The request was treated as a retry."),
+    NO_KEY("`key_from` found no key in some events. They were stored without one."),
+    NOT_JSON("Some lines of events are not the JSON that their content type promises. They were stored as text."),
+    NOT_TEXT(
+            "An ndjson body for `…/messages` begins like gzip, zstd, UTF-16 or UTF-32, and was split at its line feeds as it is. Send"
+                    + " UTF-8, and name a compression in `Content-Encoding`."),
+    ONE_LINE("A body whose lines end in CR alone was stored as one event. Use LF or CRLF."),
+    KEY_NOT_STORED(
+            "A key chose the partition, but was not stored. Keys are stored once every broker of the cluster is upgraded."),
+    HEADER_CUT("The query or the path of a request to an inbox is longer than 8 KiB. Only its beginning was stored."),
+    DEAD_LETTERS_REPLAYED(
+            "Dead letters were sent back to the topic that they came from, so every group of that topic gets them again."),
+
+    // Reading
+    ONLY_PARTITION_0("The poll has no `partition_id`, so it reads only partition 0, although the topic has several."),
+    TIMESTAMP_UNIT(
+            "The timestamp of a poll looks like seconds, milliseconds or nanoseconds, but is read as microseconds."),
+    OFFSET_NOT_STORED(
+            "The client closed its side of the connection while its poll waited, so `auto_commit` stored nothing."),
+
+    // Claims and jobs
+    NOT_CLAIMED("The client closed its side of the connection while its claim waited, so nothing was claimed."),
+    HEADER_TOO_LONG(
+            "The key or the content type of a claimed message has more than 1 KiB, so its header was left out. Claim as JSON to"
+                    + " get it."),
+    REASON_CUT("The reason of a release has more than 255 bytes. Only its beginning was kept."),
+    JOBS_HELD(
+            "A retry chose held jobs, which cannot pass the earlier job of their key. Retry or skip that one, and they follow."),
+    GROUP_PAUSED("Jobs were retried in a paused group. They come when the group is resumed.");
+
+    /** Together they stay well below the 4 KiB that nginx allows for the head of a response. */
+    private static final int WARNINGS_MAX = 8;
+
+    private static final int REASON_MAX_CHARS = 256;
+
+    private final String description;
+
+    /** @param description for the reference, in Markdown */
+    Warning(String description) {
+        this.description = description;
+    }
+
+    public String code() {
+        return name().toLowerCase(Locale.ROOT);
+    }
+
+    public String description() {
+        return description;
+    }
+
+    /**
+     * Adds this warning, unless the reply has the same one or is full of them.
+     *
+     * @param reason may contain a client's text; what a header cannot carry becomes a question mark
+     */
+    public void add(HttpServletResponse response, String reason) {
+        Collection<String> present = response.getHeaders(ReplyHeader.WARNING.wireName());
+        if (present.size() >= WARNINGS_MAX) {
+            return;
+        }
+        var text = new StringBuilder(code()).append("; reason=\"");
+        reason.chars().limit(REASON_MAX_CHARS).forEach(c -> {
+            text.append(c < ' ' || c > '~' || c == '"' || c == '\\' ? '?' : (char) c);
+        });
+        String warning = text.append('"').toString();
+        if (!present.contains(warning)) {
+            ReplyHeader.WARNING.add(response, warning);
+        }
+    }
+
+    /** Adds warnings about a stream's quorums. They have only a code, because clients compare the whole header. */
+    public static void addAll(HttpServletResponse response, List<QuorumPolicy.Warning> warnings) {
+        warnings.forEach(warning -> ReplyHeader.WARNING.add(response, warning.code()));
+    }
+}
