@@ -4,7 +4,7 @@ package io.keptlog.claims;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
 import io.keptlog.claims.Change.Claim.Status;
-import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.DeadLetterCopy;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -34,7 +34,7 @@ import java.util.List;
  */
 final class ChangeCodec {
     private static final int FINISHED = 1;
-    private static final int MARKED = 2;
+    private static final int TRANSITION = 2;
     private static final int CLAIM = 3;
     private static final int ENDED = 4;
     private static final int GUARD = 5;
@@ -79,14 +79,14 @@ final class ChangeCodec {
                 out.writeUInt32NoTag(FINISHED);
                 write(out, c.offsets());
             }
-            case Change.Marked c -> {
-                out.writeUInt32NoTag(MARKED);
+            case Change.Transition c -> {
+                out.writeUInt32NoTag(TRANSITION);
                 write(out, c.offsets());
                 out.writeUInt32NoTag(c.phase().stored());
                 out.writeUInt32NoTag(c.deliveries());
                 out.writeBoolNoTag(c.alone());
-                out.writeFixed32NoTag(c.claim());
-                out.writeUInt64NoTag(c.pauseMillis());
+                out.writeFixed32NoTag(c.mark());
+                out.writeUInt64NoTag(c.delayMillis());
                 out.writeStringNoTag(c.reason());
             }
             case Change.Claim c -> {
@@ -115,7 +115,7 @@ final class ChangeCodec {
             case Change.Counts c -> {
                 out.writeUInt32NoTag(COUNTS);
                 out.writeUInt64NoTag(c.deadLetters());
-                out.writeUInt32NoTag(c.deadInARow());
+                out.writeUInt32NoTag(c.consecutiveDead());
                 out.writeUInt64NoTag(c.lost());
             }
             case Change.Read c -> {
@@ -134,7 +134,7 @@ final class ChangeCodec {
             case Change.Moved c -> {
                 out.writeUInt32NoTag(MOVED);
                 write(out, c.offsets());
-                for (Copy copy : c.copies()) {
+                for (DeadLetterCopy copy : c.copies()) {
                     write(out, copy.place());
                     out.writeUInt64NoTag(copy.offset());
                 }
@@ -147,32 +147,32 @@ final class ChangeCodec {
         }
     }
 
-    static void write(CodedOutputStream out, Copy.Place place) throws IOException {
+    static void write(CodedOutputStream out, DeadLetterCopy.Partition place) throws IOException {
         out.writeUInt32NoTag(place.topicId());
         out.writeUInt32NoTag(place.partitionId());
         out.writeUInt64NoTag(place.incarnation());
     }
 
-    static Copy.Place place(CodedInputStream in) throws IOException {
-        return new Copy.Place(in.readUInt32(), in.readUInt32(), in.readUInt64());
+    static DeadLetterCopy.Partition place(CodedInputStream in) throws IOException {
+        return new DeadLetterCopy.Partition(in.readUInt32(), in.readUInt32(), in.readUInt64());
     }
 
     private static Change moved(CodedInputStream in) throws IOException {
-        OffsetRuns offsets = offsets(in);
-        var copies = new ArrayList<Copy>();
+        OffsetRanges offsets = offsets(in);
+        var copies = new ArrayList<DeadLetterCopy>();
         for (int left = offsets.toArray().length; left > 0; left--) {
-            copies.add(new Copy(place(in), in.readUInt64()));
+            copies.add(new DeadLetterCopy(place(in), in.readUInt64()));
         }
         return new Change.Moved(offsets, copies);
     }
 
-    private static void write(CodedOutputStream out, OffsetRuns offsets) throws IOException {
-        out.writeUInt32NoTag(offsets.runs());
+    private static void write(CodedOutputStream out, OffsetRanges offsets) throws IOException {
+        out.writeUInt32NoTag(offsets.ranges());
         long end = 0;
-        for (int run = 0; run < offsets.runs(); run++) {
-            out.writeUInt64NoTag(offsets.from(run) - end);
-            end = offsets.to(run);
-            out.writeUInt64NoTag(end - offsets.from(run));
+        for (int range = 0; range < offsets.ranges(); range++) {
+            out.writeUInt64NoTag(offsets.from(range) - end);
+            end = offsets.to(range);
+            out.writeUInt64NoTag(end - offsets.from(range));
         }
     }
 
@@ -195,7 +195,7 @@ final class ChangeCodec {
         int type = in.readUInt32();
         return switch (type) {
             case FINISHED -> new Change.Finished(offsets(in));
-            case MARKED -> new Change.Marked(
+            case TRANSITION -> new Change.Transition(
                     offsets(in),
                     Phase.of(in.readUInt32()),
                     in.readUInt32(),
@@ -223,13 +223,13 @@ final class ChangeCodec {
         };
     }
 
-    private static OffsetRuns offsets(CodedInputStream in) throws IOException {
+    private static OffsetRanges offsets(CodedInputStream in) throws IOException {
         var bounds = new long[2 * in.readUInt32()];
         long at = 0;
         for (int i = 0; i < bounds.length; i++) {
             at += in.readUInt64();
             bounds[i] = at;
         }
-        return new OffsetRuns(bounds);
+        return new OffsetRanges(bounds);
     }
 }

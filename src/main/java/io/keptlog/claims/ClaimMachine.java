@@ -4,13 +4,13 @@ package io.keptlog.claims;
 import io.keptlog.claims.Change.Claim;
 import io.keptlog.claims.Change.Counts;
 import io.keptlog.claims.Change.Guard;
-import io.keptlog.claims.Change.Marked;
 import io.keptlog.claims.Change.Totals;
+import io.keptlog.claims.Change.Transition;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
-import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.Decided;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions;
@@ -49,15 +49,15 @@ final class ClaimMachine {
     /** If the two clocks part by more than this between two steps, somebody has set the wall clock. */
     private static final long CLOCK_SET_MILLIS = 1_000;
 
-    final Changes changes;
-    final Intake intake;
+    final PendingChanges changes;
+    final JobIntake intake;
 
     private final ClaimState state;
     private final Window window;
     private final RandomGenerator random;
     private final @Nullable String bootId;
     /** After a crash of the machine, claims that are not on record may run until then. */
-    private final long heldUntilMillis;
+    private final long suspendedUntilMillis;
 
     private GroupOptions options;
     private Now now;
@@ -66,30 +66,30 @@ final class ClaimMachine {
     /** 0 once a worker has called. */
     private long leasesBeginMillis;
 
-    private boolean pausesShifted;
+    private boolean timersShifted;
 
     /**
-     * @param storesJobs as for {@link Changes}
+     * @param jobsFormat as for {@link PendingChanges}
      * @param bootId of this machine, empty if it is unknown; null if no claim is answered before it is on record for good
      */
     ClaimMachine(
             ClaimState state,
             GroupOptions options,
-            boolean storesJobs,
+            boolean jobsFormat,
             @Nullable String bootId,
             RandomGenerator random,
             Now now) {
         this.state = state;
         this.window = state.window;
-        this.changes = new Changes(state, storesJobs);
-        this.intake = new Intake(state, changes, options, now);
+        this.changes = new PendingChanges(state, jobsFormat);
+        this.intake = new JobIntake(state, changes, options, now);
         this.options = options;
         this.bootId = bootId;
         this.random = random;
         this.now = now;
         Guard guard = state.guard();
         boolean sameBoot = !guard.bootId().isEmpty() && guard.bootId().equals(bootId);
-        this.heldUntilMillis = guard.leaseMillis() == 0 || sameBoot ? 0 : now.millis() + guard.leaseMillis() + 1;
+        this.suspendedUntilMillis = guard.leaseMillis() == 0 || sameBoot ? 0 : now.millis() + guard.leaseMillis() + 1;
         this.leasesBeginMillis = now.millis() + LEASES_BEGIN_MILLIS;
         state.claims.beginLeases(leasesBeginMillis);
     }
@@ -99,15 +99,15 @@ final class ClaimMachine {
     }
 
     /** Until then nothing is claimed. A new machine would begin this wait again. */
-    long heldUntilMillis() {
-        return heldUntilMillis;
+    long suspendedUntilMillis() {
+        return suspendedUntilMillis;
     }
 
     /** Whether the window was built for these options and this format. If not, a new machine must take over. */
-    boolean suits(GroupOptions other, boolean storesJobs) {
+    boolean isCompatible(GroupOptions other, boolean jobsFormat) {
         return other.order() == options.order()
                 && other.startMicros() == options.startMicros()
-                && storesJobs == changes.storesJobs();
+                && jobsFormat == changes.jobsFormat();
     }
 
     private void change(Change change) {
@@ -117,9 +117,9 @@ final class ClaimMachine {
     /** Sets the time, wakes the jobs whose time has come, and ends the claims whose lease has run out. Their jobs come again at once, one to a claim. */
     void advance(Now time, GroupOptions current, boolean shortOfMemory) {
         long setByMillis = (time.wallMillis() - now.wallMillis()) - (time.millis() - now.millis());
-        if (Math.abs(setByMillis) > CLOCK_SET_MILLIS && window.count(Tally.RETRYING) > 0) {
-            window.shiftPauses(setByMillis);
-            pausesShifted = true;
+        if (Math.abs(setByMillis) > CLOCK_SET_MILLIS && window.count(JobCategory.RETRYING) > 0) {
+            window.shiftTimers(setByMillis);
+            timersShifted = true;
         }
         now = time;
         options = current;
@@ -137,11 +137,11 @@ final class ClaimMachine {
 
     /** Prefetched jobs may never have begun, so this delivery counts for none of them. If one has killed the worker, it does so again alone. */
     private void expire(Claim claim) {
-        List<Job> jobs = held(claim);
+        List<Job> jobs = leasedBy(claim);
         if (claim.status() == Claim.Status.PREFETCHED) {
-            mark(jobs, job -> waiting(job, job.deliveries - 1, true, 0, LEASE_RAN_OUT));
+            transition(jobs, job -> waiting(job, job.deliveries - 1, true, 0, LEASE_RAN_OUT));
         } else {
-            mark(
+            transition(
                     jobs,
                     job -> job.deliveries >= options.maxDeliveries()
                             ? dead(job, LEASE_RAN_OUT)
@@ -152,14 +152,14 @@ final class ClaimMachine {
     }
 
     /** Whether pauses were moved along with the wall clock since the last call. Only a snapshot stores that. */
-    boolean takePausesShifted() {
-        boolean shifted = pausesShifted;
-        pausesShifted = false;
+    boolean takeTimersShifted() {
+        boolean shifted = timersShifted;
+        timersShifted = false;
         return shifted;
     }
 
     /** Workers can reach the group. */
-    void workerCalls() {
+    void beginReplayedLeases() {
         if (now.millis() < leasesBeginMillis) {
             state.claims.beginLeases(now.millis());
         }
@@ -172,7 +172,7 @@ final class ClaimMachine {
         long wallToMonotonic = now.millis() - now.wallMillis();
         return Stream.of(
                         state.claims.nextExpiryMillis(),
-                        heldUntilMillis,
+                        suspendedUntilMillis,
                         dueMillis + wallToMonotonic,
                         intake.delayedUntilMillis() + wallToMonotonic)
                 .filter(at -> at > now.millis())
@@ -191,22 +191,22 @@ final class ClaimMachine {
     boolean mayClaim() {
         return !options.paused()
                 && !mustPause()
-                && now.millis() >= heldUntilMillis
+                && now.millis() >= suspendedUntilMillis
                 && state.claims.openCount() < OPEN_CLAIMS_MAX;
     }
 
     /** Whether so many dead letters came in a row that the group must pause itself. */
     boolean mustPause() {
-        return options.pauseAfter() > 0 && state.counts().deadInARow() >= options.pauseAfter();
+        return options.pauseAfter() > 0 && state.counts().consecutiveDead() >= options.pauseAfter();
     }
 
     /** The group has paused itself; after a resume it counts from 0. */
     void paused() {
-        endDeadRow();
+        resetConsecutiveDead();
     }
 
-    private void endDeadRow() {
-        if (state.counts().deadInARow() > 0) {
+    private void resetConsecutiveDead() {
+        if (state.counts().consecutiveDead() > 0) {
             change(new Counts(state.counts().deadLetters(), 0, state.counts().lost()));
         }
     }
@@ -215,14 +215,14 @@ final class ClaimMachine {
      * Nothing is prefetched while a broker of an earlier release could take over, because that one would count the delivery. Nor is it for a group
      * that allows one delivery, because a crash would make it two.
      */
-    Window.Wanted wanted(ClaimCall.Claim call) {
+    Window.PickRequest pickRequest(ClaimCall.Claim call) {
         Integer prefetch = call.prefetch();
-        return prefetch != null && changes.storesJobs() && options.maxDeliveries() > 1
-                ? new Window.Wanted(call.maxMessages() + prefetch, call.maxBytes(), true)
-                : new Window.Wanted(call.maxMessages(), call.maxBytes(), false);
+        return prefetch != null && changes.jobsFormat() && options.maxDeliveries() > 1
+                ? new Window.PickRequest(call.maxMessages() + prefetch, call.maxBytes(), true)
+                : new Window.PickRequest(call.maxMessages(), call.maxBytes(), false);
     }
 
-    Window.Pick pick(Window.Wanted wanted) {
+    Window.Pick pick(Window.PickRequest wanted) {
         return window.pick(wanted, this::comesAlone);
     }
 
@@ -240,7 +240,7 @@ final class ClaimMachine {
         } while ((int) token == 0 || (int) token == Job.BY_OPERATOR || state.claims.get(token) != null);
         var offsets = new long[jobs.size()];
         var deliveries = new int[jobs.size()];
-        Map<Long, Copy> copies = new HashMap<>();
+        Map<Long, DeadLetterCopy> copies = new HashMap<>();
         for (int i = 0; i < offsets.length; i++) {
             Job job = jobs.get(i);
             offsets[i] = job.offset;
@@ -251,13 +251,14 @@ final class ClaimMachine {
         }
         Job first = jobs.getFirst();
         // Only an expired lease and an operator's retry of a single dead letter make a job come alone.
-        boolean leaseExpired = first.alone && (first.claim != Job.BY_OPERATOR || first.reason.equals(LEASE_RAN_OUT));
+        boolean leaseExpired = first.alone && (first.mark != Job.BY_OPERATOR || first.reason.equals(LEASE_RAN_OUT));
         Claim.Status status = jobs.size() > call.maxMessages() ? Claim.Status.PREFETCHED : Claim.Status.OPEN;
-        var claim = new Claim(token, call.userId(), leaseMillis, OffsetRuns.of(offsets), OffsetRuns.NONE, status);
+        var claim = new Claim(token, call.userId(), leaseMillis, OffsetRanges.of(offsets), OffsetRanges.NONE, status);
         guard(leaseMillis);
-        mark(
+        transition(
                 jobs,
-                job -> new Marked(OffsetRuns.NONE, Phase.RUNNING, job.deliveries + 1, job.alone, claim.mark(), 0, ""));
+                job -> new Transition(
+                        OffsetRanges.NONE, Phase.RUNNING, job.deliveries + 1, job.alone, claim.mark(), 0, ""));
         change(claim);
         return new Grant(
                 token,
@@ -272,7 +273,7 @@ final class ClaimMachine {
         if (bootId != null && leaseMillis > guardedMillis) {
             guardedMillis = Math.max(leaseMillis, state.claims.longestLeaseMillis());
             // While the group is held, the guard must go on telling of the claims that were forgotten.
-            boolean held = now.millis() < heldUntilMillis;
+            boolean held = now.millis() < suspendedUntilMillis;
             change(
                     held
                             ? new Guard(Math.max(guardedMillis, state.guard().leaseMillis()), "")
@@ -283,7 +284,7 @@ final class ClaimMachine {
 
     /** The machine is given up in good order: once this change is on record, all claims before it are. */
     void unguard() {
-        if (state.guard().leaseMillis() > 0 && now.millis() >= heldUntilMillis) {
+        if (state.guard().leaseMillis() > 0 && now.millis() >= suspendedUntilMillis) {
             change(Guard.NONE);
             guardedMillis = 0;
         }
@@ -292,23 +293,22 @@ final class ClaimMachine {
     // --- what a worker says ---
 
     /** The log must be read up to this offset before the claim is acknowledged or released. Only records of an earlier format lack keys. */
-    long readingNeededFor(long token) {
+    long keysNeededUpTo(long token) {
         Claim claim = state.claims.get(token);
-        if (claim == null || options.order() == GroupOptions.Order.NONE || window.count(Tally.UNREAD) == 0) {
+        if (claim == null || options.order() == GroupOptions.Order.NONE || window.count(JobCategory.UNREAD) == 0) {
             return 0;
         }
-        boolean unread = Arrays.stream(claim.offsets().toArray())
-                .mapToObj(window::get)
-                .anyMatch(job -> job != null && !job.read);
+        boolean unread =
+                Arrays.stream(claim.offsets().toArray()).mapToObj(window::get).anyMatch(job -> job != null && !job.read);
         return unread ? claim.offsets().end() : 0;
     }
 
     /** The same for all open claims, which an operator's decision can touch. */
-    long readingNeededForAll() {
+    long keysNeededUpToForAll() {
         return state.claims
                 .all()
                 .filter(Claim::open)
-                .mapToLong(claim -> readingNeededFor(claim.token()))
+                .mapToLong(claim -> keysNeededUpTo(claim.token()))
                 .max()
                 .orElse(0);
     }
@@ -316,7 +316,7 @@ final class ClaimMachine {
     /** @return how many messages the call was about */
     int acknowledge(ClaimCall.Acknowledge call) {
         Claim claim = find(call.token(), call.userId());
-        OffsetRuns named = call.offsets() != null ? named(claim, call.offsets()) : unreleased(claim);
+        OffsetRanges named = call.offsets() != null ? named(claim, call.offsets()) : unreleased(claim);
         long[] offsets = named.toArray();
         var news = new ArrayList<Job>(offsets.length);
         for (long offset : offsets) {
@@ -325,7 +325,7 @@ final class ClaimMachine {
                 continue;
             }
             news.add(job);
-            if (job.claim != claim.mark()) {
+            if (job.mark != claim.mark()) {
                 throw expired("Message " + offset
                         + " was claimed again after this claim had lost it. Nothing was acknowledged.");
             }
@@ -338,17 +338,17 @@ final class ClaimMachine {
             }
         }
         if (!news.isEmpty()) {
-            change(new Change.Finished(news.size() == offsets.length ? named : OffsetRuns.of(news.stream())));
+            change(new Change.Finished(news.size() == offsets.length ? named : OffsetRanges.of(news.stream())));
             count(news.size(), 0);
-            endDeadRow();
+            resetConsecutiveDead();
             endIfEmpty(claim);
         }
         return offsets.length;
     }
 
     /** A worker that releases its failures and then acknowledges the rest must not finish those when no rest is left. */
-    private OffsetRuns unreleased(Claim claim) {
-        OffsetRuns rest = claim.released().isEmpty()
+    private OffsetRanges unreleased(Claim claim) {
+        OffsetRanges rest = claim.released().isEmpty()
                 ? claim.offsets()
                 : claim.offsets().filter(o -> !claim.released().contains(o));
         if (!rest.isEmpty()) {
@@ -374,7 +374,7 @@ final class ClaimMachine {
     /** @return how many messages were released; 0 if the call is a repetition */
     int release(ClaimCall.Release call) {
         Claim claim = find(call.token(), call.userId());
-        OffsetRuns named = call.offsets() == null ? claim.offsets() : named(claim, call.offsets());
+        OffsetRanges named = call.offsets() == null ? claim.offsets() : named(claim, call.offsets());
         if (!claim.open()) {
             boolean repeated = !claim.released().isEmpty()
                     && Arrays.stream(named.toArray())
@@ -384,8 +384,9 @@ final class ClaimMachine {
             }
             return 0;
         }
-        List<Job> jobs =
-                held(claim).stream().filter(job -> named.contains(job.offset)).toList();
+        List<Job> jobs = leasedBy(claim).stream()
+                .filter(job -> named.contains(job.offset))
+                .toList();
         if (jobs.isEmpty()) {
             return 0;
         }
@@ -394,13 +395,13 @@ final class ClaimMachine {
         List<Job> comingAgain = jobs.stream()
                 .filter(job -> options.blocks() || released(job, call, jitter).phase() != Phase.DEAD)
                 .toList();
-        mark(jobs, job -> released(job, call, jitter));
+        transition(jobs, job -> released(job, call, jitter));
         count(0, call.outcome() == Outcome.RETURN ? 0 : jobs.size());
         returnSuccessors(claim, jobs, comingAgain);
         return jobs.size();
     }
 
-    private Marked released(Job job, ClaimCall.Release call, double jitter) {
+    private Transition released(Job job, ClaimCall.Release call, double jitter) {
         if (call.outcome() == Outcome.REJECT) {
             return dead(job, reason(call, "rejected", options.blocks()));
         }
@@ -413,11 +414,11 @@ final class ClaimMachine {
                         (double) options.backoffMaxMillis(),
                         Math.scalb((double) options.backoffMillis(), job.deliveries - 1)));
         Long minDelayMillis = call.minDelayMillis();
-        long pauseMillis = minDelayMillis != null
+        long delayMillis = minDelayMillis != null
                 ? Math.max(minDelayMillis, backoffMillis)
                 : Objects.requireNonNullElse(call.delayMillis(), counts ? backoffMillis : 0L);
         return waiting(
-                job, counts ? job.deliveries : job.deliveries - 1, job.alone, pauseMillis, reason(call, "", true));
+                job, counts ? job.deliveries : job.deliveries - 1, job.alone, delayMillis, reason(call, "", true));
     }
 
     /** @param stays whether the job cannot be given up for memory. A million reasons that differ would take more than all else */
@@ -441,8 +442,8 @@ final class ClaimMachine {
                 offset = next.after;
             }
         }
-        mark(List.copyOf(successors.values()), job -> waiting(job, job.deliveries - 1, job.alone, 0, ""));
-        var gone = OffsetRuns.of(Stream.concat(released.stream(), successors.values().stream()));
+        transition(List.copyOf(successors.values()), job -> waiting(job, job.deliveries - 1, job.alone, 0, ""));
+        var gone = OffsetRanges.of(Stream.concat(released.stream(), successors.values().stream()));
         if (!gone.isEmpty()) {
             change(new Change.Released(claim.token(), gone));
             endIfEmpty(claim);
@@ -473,7 +474,7 @@ final class ClaimMachine {
         return new KeptlogException(ErrorCode.CLAIM_EXPIRED, reason, "claim_id");
     }
 
-    private static OffsetRuns named(Claim claim, List<Long> offsets) {
+    private static OffsetRanges named(Claim claim, List<Long> offsets) {
         for (long offset : offsets) {
             if (!claim.offsets().contains(offset)) {
                 throw new KeptlogException(
@@ -482,17 +483,17 @@ final class ClaimMachine {
                         "offsets");
             }
         }
-        return OffsetRuns.of(offsets.stream().mapToLong(Long::longValue).toArray());
+        return OffsetRanges.of(offsets.stream().mapToLong(Long::longValue).toArray());
     }
 
-    private List<Job> held(Claim claim) {
+    private List<Job> leasedBy(Claim claim) {
         var held = new ArrayList<Job>();
-        OffsetRuns offsets = claim.offsets();
-        for (int run = 0; run < offsets.runs(); run++) {
-            long to = offsets.to(run);
-            for (Job job = window.next(Tally.ALL, offsets.from(run));
+        OffsetRanges offsets = claim.offsets();
+        for (int range = 0; range < offsets.ranges(); range++) {
+            long to = offsets.to(range);
+            for (Job job = window.next(JobCategory.ALL, offsets.from(range));
                     job != null && job.offset < to;
-                    job = job.offset + 1 < to ? window.next(Tally.ALL, job.offset + 1) : null) {
+                    job = job.offset + 1 < to ? window.next(JobCategory.ALL, job.offset + 1) : null) {
                 if (holds(claim, job)) {
                     held.add(job);
                 }
@@ -502,36 +503,36 @@ final class ClaimMachine {
     }
 
     private static boolean holds(Claim claim, Job job) {
-        return job.phase == Phase.RUNNING && job.claim == claim.mark();
+        return job.phase == Phase.RUNNING && job.mark == claim.mark();
     }
 
     private void endIfEmpty(Claim claim) {
-        if (claim.open() && held(claim).isEmpty()) {
+        if (claim.open() && leasedBy(claim).isEmpty()) {
             change(new Change.Ended(claim.token()));
         }
     }
 
-    private static Marked waiting(Job job, int deliveries, boolean alone, long pauseMillis, String reason) {
-        return new Marked(OffsetRuns.NONE, Phase.WAITING, deliveries, alone, job.claim, pauseMillis, reason);
+    private static Transition waiting(Job job, int deliveries, boolean alone, long delayMillis, String reason) {
+        return new Transition(OffsetRanges.NONE, Phase.WAITING, deliveries, alone, job.mark, delayMillis, reason);
     }
 
-    private static Marked dead(Job job, String reason) {
-        return new Marked(OffsetRuns.NONE, Phase.DEAD, job.deliveries, true, job.claim, 0, reason);
+    private static Transition dead(Job job, String reason) {
+        return new Transition(OffsetRanges.NONE, Phase.DEAD, job.deliveries, true, job.mark, 0, reason);
     }
 
-    private void mark(List<Job> jobs, Function<Job, Marked> condition) {
+    private void transition(List<Job> jobs, Function<Job, Transition> condition) {
         int died = 0;
-        for (Marked marked : ClaimState.marks(jobs, job -> legal(job, condition.apply(job)))) {
-            change(marked);
-            died += marked.phase() == Phase.DEAD ? marked.offsets().toArray().length : 0;
+        for (Transition transition : ClaimState.transitions(jobs, job -> legal(job, condition.apply(job)))) {
+            change(transition);
+            died += transition.phase() == Phase.DEAD ? transition.offsets().toArray().length : 0;
         }
         if (died > 0) {
             Counts counts = state.counts();
-            change(new Counts(counts.deadLetters() + died, counts.deadInARow() + died, counts.lost()));
+            change(new Counts(counts.deadLetters() + died, counts.consecutiveDead() + died, counts.lost()));
         }
     }
 
-    private static Marked legal(Job job, Marked next) {
+    private static Transition legal(Job job, Transition next) {
         if (!job.phase.mayBecome(next.resultingPhase())) {
             throw new IllegalStateException(
                     "job " + job.offset + " cannot go from " + job.phase + " to " + next.resultingPhase());
@@ -543,7 +544,7 @@ final class ClaimMachine {
 
     /** The oldest dead letters that are still in the partition. */
     List<DeadLetter> deadLetters(int max) {
-        return window.all(Tally.BLOCKED, 0)
+        return window.all(JobCategory.BLOCKED, 0)
                 .limit(max)
                 .map(job -> new DeadLetter(job.offset, job.deliveries, job.reason, job.copy))
                 .toList();
@@ -554,21 +555,21 @@ final class ClaimMachine {
      *
      * @param copies for each of them; empty if it was skipped or gone
      */
-    void passed(List<DeadLetter> letters, List<Optional<Copy>> copies) {
+    void passed(List<DeadLetter> letters, List<Optional<DeadLetterCopy>> copies) {
         var finished = new ArrayList<Job>();
-        var moved = new TreeMap<Long, Copy>();
+        var moved = new TreeMap<Long, DeadLetterCopy>();
         for (int i = 0; i < copies.size(); i++) {
             Job job = window.get(letters.get(i).offset());
             if (job != null && job.phase.mayBecome(Phase.MOVED)) {
                 copies.get(i)
-                        .filter(copy -> changes.storesJobs())
+                        .filter(copy -> changes.jobsFormat())
                         .ifPresentOrElse(copy -> moved.put(job.offset, copy), () -> finished.add(job));
             }
         }
         skip(finished);
         if (!moved.isEmpty()) {
             change(new Change.Moved(
-                    OffsetRuns.of(
+                    OffsetRanges.of(
                             moved.keySet().stream().mapToLong(Long::longValue).toArray()),
                     List.copyOf(moved.values())));
         }
@@ -576,7 +577,7 @@ final class ClaimMachine {
 
     // --- for operators ---
 
-    /** See {@link #readingNeededForAll}. */
+    /** See {@link #keysNeededUpToForAll}. */
     void unblock(ClaimCall.Unblock call) {
         Job job = window.get(call.offset());
         if (job == null || job.phase != Phase.DEAD) {
@@ -593,7 +594,7 @@ final class ClaimMachine {
     }
 
     /**
-     * See {@link #readingNeededForAll}.
+     * See {@link #keysNeededUpToForAll}.
      *
      * @param stop as for {@link JobSearch#find}
      */
@@ -617,15 +618,14 @@ final class ClaimMachine {
 
     private void skip(List<Job> jobs) {
         if (!jobs.isEmpty()) {
-            change(new Change.Finished(OffsetRuns.of(jobs.stream())));
+            change(new Change.Finished(OffsetRanges.of(jobs.stream())));
         }
     }
 
     private void retry(List<Job> jobs, boolean alone) {
         for (Job job : jobs) {
             // The claim in which it died may still have later jobs of its key.
-            Claim claim =
-                    job.phase == Phase.DEAD && job.after != Job.NONE ? state.claims.openWithMark(job.claim) : null;
+            Claim claim = job.phase == Phase.DEAD && job.after != Job.NONE ? state.claims.openWithMark(job.mark) : null;
             if (claim != null) {
                 returnSuccessors(claim, List.of(), List.of(job));
             }
@@ -633,21 +633,27 @@ final class ClaimMachine {
         // One change for each run of like jobs, because a replay must queue the jobs of a key in this order too.
         int from = 0;
         for (int to = 1; to <= jobs.size(); to++) {
-            Marked first = retried(jobs.get(from), alone);
+            Transition first = retried(jobs.get(from), alone);
             if (to == jobs.size() || !first.equals(retried(jobs.get(to), alone))) {
-                mark(jobs.subList(from, to), job -> first);
+                transition(jobs.subList(from, to), job -> first);
                 from = to;
             }
         }
     }
 
-    private static Marked retried(Job job, boolean alone) {
-        if (job.phase == Phase.PAUSED) {
+    private static Transition retried(Job job, boolean alone) {
+        if (job.phase == Phase.BACKOFF) {
             return waiting(job, job.deliveries, job.alone, 0, job.reason);
         }
         boolean expired = job.reason.equals(LEASE_RAN_OUT);
-        return new Marked(
-                OffsetRuns.NONE, Phase.WAITING, 0, alone || expired, Job.BY_OPERATOR, 0, expired ? LEASE_RAN_OUT : "");
+        return new Transition(
+                OffsetRanges.NONE,
+                Phase.WAITING,
+                0,
+                alone || expired,
+                Job.BY_OPERATOR,
+                0,
+                expired ? LEASE_RAN_OUT : "");
     }
 
     /**
@@ -655,32 +661,34 @@ final class ClaimMachine {
      * @param limit why new messages wait for lack of room, if they do
      */
     Progress progress(long firstOffset, long visibleEnd, @Nullable String failure, @Nullable String limit) {
-        long unseenFrom = Math.max(firstOffset, window.end());
+        long unseenFrom = Math.max(firstOffset, window.endOffset());
         long unseen = Math.max(0, visibleEnd - unseenFrom);
-        long delayed = intake.restIsDelayed() ? unseen + window.count(Tally.UNREAD) : 0;
-        long deleted = window.floor() >= firstOffset
+        long delayed = intake.restIsDelayed() ? unseen + window.count(JobCategory.UNREAD) : 0;
+        long deleted = window.startOffset() >= firstOffset
                 ? 0
-                : window.all(Tally.DUE, 0)
+                : window.all(JobCategory.DUE, 0)
                         .takeWhile(job -> job.offset < firstOffset)
                         .count();
         String hindrance = failure != null ? failure : hindrance(limit);
-        Job oldest = window.next(Tally.DUE, firstOffset);
+        Job oldest = window.next(JobCategory.DUE, firstOffset);
         return new Progress(
-                window.floor(),
-                Math.max(0, window.count(Tally.DUE) - deleted + window.count(Tally.REVIVED) + unseen - delayed),
+                window.startOffset(),
+                Math.max(
+                        0,
+                        window.count(JobCategory.DUE) - deleted + window.count(JobCategory.REDRIVEN) + unseen - delayed),
                 state.claims.openCount(),
-                window.count(Tally.RUNNING),
-                window.count(Tally.RETRYING),
+                window.count(JobCategory.RUNNING),
+                window.count(JobCategory.RETRYING),
                 state.counts().deadLetters(),
                 state.counts().lost(),
-                window.count(Tally.BLOCKED),
+                window.count(JobCategory.BLOCKED),
                 deadLetters(LISTED_MAX),
                 window.blocking(LISTED_MAX),
                 hindrance,
                 new JobCounts(
-                        window.count(Tally.SCHEDULED) + delayed,
+                        window.count(JobCategory.SCHEDULED) + delayed,
                         window.held(),
-                        window.count(Tally.DEAD),
+                        window.count(JobCategory.DEAD),
                         state.totals().done(),
                         state.totals().failed(),
                         hindrance == null ? 0 : 1),
@@ -688,9 +696,10 @@ final class ClaimMachine {
     }
 
     private @Nullable String hindrance(@Nullable String limit) {
-        if (now.millis() < heldUntilMillis) {
+        if (now.millis() < suspendedUntilMillis) {
             return "The machine has crashed, so claims may have been forgotten. The group waits "
-                    + Math.ceilDiv(heldUntilMillis - now.millis(), 1_000) + " s more until their leases have run out.";
+                    + Math.ceilDiv(suspendedUntilMillis - now.millis(), 1_000)
+                    + " s more until their leases have run out.";
         }
         if (state.claims.openCount() >= OPEN_CLAIMS_MAX) {
             return OPEN_CLAIMS_MAX + " claims are open, which is the limit.";

@@ -14,7 +14,7 @@ final class ClaimMemory {
     static final int GROUP_BYTES = 4 << 10;
 
     private static final double LARGEST_STOP_AT = 0.8;
-    private static final double LARGEST_GIVE_UP_AT = 0.9;
+    private static final double LARGEST_EVICT_AT = 0.9;
 
     /** A group, in all its partitions on this server. */
     record Owner(int streamId, int topicId, int groupId) {
@@ -58,7 +58,7 @@ final class ClaimMemory {
     }
 
     /** Whether there is enough to read ahead for somebody who only looks. */
-    boolean isPlentiful() {
+    boolean hasRoomToReadAhead() {
         return usedBytes.get() < maxBytes / 3 * 2;
     }
 
@@ -68,8 +68,8 @@ final class ClaimMemory {
         return used >= maxBytes || (used >= maxBytes * LARGEST_STOP_AT && isAmongLargest(owner));
     }
 
-    boolean mustGiveUp(Owner owner) {
-        return usedBytes.get() >= maxBytes * LARGEST_GIVE_UP_AT && isAmongLargest(owner);
+    boolean mustEvict(Owner owner) {
+        return usedBytes.get() >= maxBytes * LARGEST_EVICT_AT && isAmongLargest(owner);
     }
 
     private boolean isAmongLargest(Owner owner) {

@@ -4,9 +4,9 @@ package io.keptlog.claims;
 import io.keptlog.claims.Change.Claim;
 import io.keptlog.claims.Change.Counts;
 import io.keptlog.claims.Change.Guard;
-import io.keptlog.claims.Change.Marked;
 import io.keptlog.claims.Change.Totals;
-import io.keptlog.domain.claims.Copy;
+import io.keptlog.claims.Change.Transition;
+import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.GroupOptions.Order;
 import io.keptlog.storage.ClaimRecord;
 import java.util.ArrayList;
@@ -33,8 +33,8 @@ final class ClaimState {
     private long delayMillis;
     private boolean clockSetBack;
 
-    ClaimState(Order order, long floor) {
-        this.window = new Window(order, floor);
+    ClaimState(Order order, long startOffset) {
+        this.window = new Window(order, startOffset);
     }
 
     /** Open claims run their whole lease again. Pauses and schedules end when they would have ended. */
@@ -51,7 +51,7 @@ final class ClaimState {
             long aheadMillis =
                     ChangeCodec.decode(records.get(pages.size()).body()).wallMillis() - now.wallMillis();
             if (aheadMillis > AHEAD_MAX_MILLIS) {
-                window.shiftPauses(-aheadMillis);
+                window.shiftTimers(-aheadMillis);
             }
         }
         for (ClaimRecord record : records) {
@@ -66,12 +66,12 @@ final class ClaimState {
             // If the clock was set back, a pause still lasts no longer than its length.
             var then = new Now(now.millis(), Math.min(now.wallMillis(), body.wallMillis()));
             body.changes().forEach(change -> state.apply(change, then));
-            if (record.end() < window.end()) {
+            if (record.end() < window.endOffset()) {
                 window.cutAt(record.end());
                 state.claims.cutAt(record.end(), now.millis());
             }
-            if (window.floor() <= record.offset()) {
-                window.finish(0, record.offset() + 1, Tally.IN_PLACE);
+            if (window.startOffset() <= record.offset()) {
+                window.finish(0, record.offset() + 1, JobCategory.IN_PARTITION);
             }
             window.extendTo(record.end());
         }
@@ -105,18 +105,18 @@ final class ClaimState {
     /** For its workers, a dead letter that was moved is finished. */
     boolean isFinished(long offset) {
         Job job = window.get(offset);
-        return job == null ? offset < window.end() : job.phase == Phase.MOVED;
+        return job == null ? offset < window.endOffset() : job.phase == Phase.MOVED;
     }
 
     /** @param then when the change was made on the wall clock, and now on the monotonic one */
     void apply(Change change, Now then) {
         switch (change) {
             case Change.Finished c -> {
-                for (int run = 0; run < c.offsets().runs(); run++) {
-                    window.finish(c.offsets().from(run), c.offsets().to(run), Tally.ALL);
+                for (int range = 0; range < c.offsets().ranges(); range++) {
+                    window.finish(c.offsets().from(range), c.offsets().to(range), JobCategory.ALL);
                 }
             }
-            case Marked c -> mark(c, then.wallMillis());
+            case Transition c -> transition(c, then.wallMillis());
             case Claim c -> claims.put(c, true, then.millis());
             case Change.Released c -> {
                 Claim claim = claims.get(c.token());
@@ -143,18 +143,18 @@ final class ClaimState {
         }
     }
 
-    private void mark(Marked change, long wallMillis) {
+    private void transition(Transition change, long wallMillis) {
         window.extendTo(change.offsets().end());
-        boolean paused = change.pauseMillis() > 0;
+        boolean paused = change.delayMillis() > 0;
         for (long offset : change.offsets().toArray()) {
             if (window.get(offset) != null) {
                 window.update(offset, job -> {
                     job.phase = change.resultingPhase();
                     job.deliveries = change.deliveries();
                     job.alone = change.alone();
-                    job.claim = change.claim();
+                    job.mark = change.mark();
                     // One more, because the clock is rounded down.
-                    job.dueMillis = paused ? wallMillis + change.pauseMillis() + 1 : 0;
+                    job.dueMillis = paused ? wallMillis + change.delayMillis() + 1 : 0;
                     job.reason = change.reason();
                 });
             }
@@ -162,9 +162,9 @@ final class ClaimState {
     }
 
     private void move(Change.Moved change) {
-        Iterator<Copy> copies = change.copies().iterator();
+        Iterator<DeadLetterCopy> copies = change.copies().iterator();
         for (long offset : change.offsets().toArray()) {
-            Copy copy = copies.next();
+            DeadLetterCopy copy = copies.next();
             if (window.get(offset) != null) {
                 window.update(offset, job -> {
                     job.phase = Phase.MOVED;
@@ -176,8 +176,8 @@ final class ClaimState {
 
     /** Changes that lead from the pages of the window to this state, and that leave this state as it is. */
     List<Change> snapshotBesidesPages() {
-        var changes =
-                new ArrayList<Change>(List.of(guard, counts, totals, new Change.Unread(window.end(), delayMillis)));
+        var changes = new ArrayList<Change>(
+                List.of(guard, counts, totals, new Change.Unread(window.endOffset(), delayMillis)));
         claims.all().forEach(changes::add);
         return changes;
     }
@@ -185,29 +185,29 @@ final class ClaimState {
     /** The same from the floor alone, as brokers read it that do not know {@link io.keptlog.storage.Format#JOBS}. */
     List<Change> snapshotOfEarlierFormat(long wallMillis) {
         var finished = LongStream.builder();
-        long from = window.floor();
-        for (Job job = window.next(Tally.ALL, 0); job != null; job = window.next(Tally.ALL, job.offset + 1)) {
+        long from = window.startOffset();
+        for (Job job = window.next(JobCategory.ALL, 0); job != null; job = window.next(JobCategory.ALL, job.offset + 1)) {
             if (job.offset > from) {
                 finished.add(from).add(job.offset);
             }
             from = job.offset + 1;
         }
-        if (from < window.end()) {
-            finished.add(from).add(window.end());
+        if (from < window.endOffset()) {
+            finished.add(from).add(window.endOffset());
         }
         var changes = new ArrayList<Change>(List.of(
                 guard,
                 counts,
-                new Change.Finished(new OffsetRuns(finished.build().toArray()))));
-        changes.addAll(marks(
-                window.all(Tally.ALL, 0).filter(job -> job.claim != 0).toList(),
-                job -> new Marked(
-                        OffsetRuns.NONE,
-                        job.phase == Phase.PAUSED ? Phase.WAITING : job.phase,
+                new Change.Finished(new OffsetRanges(finished.build().toArray()))));
+        changes.addAll(transitions(
+                window.all(JobCategory.ALL, 0).filter(job -> job.mark != 0).toList(),
+                job -> new Transition(
+                        OffsetRanges.NONE,
+                        job.phase == Phase.BACKOFF ? Phase.WAITING : job.phase,
                         job.deliveries,
                         job.alone,
-                        job.claim,
-                        job.phase == Phase.PAUSED ? Math.max(1, job.dueMillis - wallMillis - 1) : 0,
+                        job.mark,
+                        job.phase == Phase.BACKOFF ? Math.max(1, job.dueMillis - wallMillis - 1) : 0,
                         job.reason)));
         claims.all().forEach(changes::add);
         return changes;
@@ -216,28 +216,28 @@ final class ClaimState {
     /**
      * One change for all jobs that get the same condition.
      *
-     * @param condition its offsets are {@link OffsetRuns#NONE}
+     * @param condition its offsets are {@link OffsetRanges#NONE}
      */
-    static List<Marked> marks(List<Job> jobs, Function<Job, Marked> condition) {
-        var alike = new LinkedHashMap<Marked, LongStream.Builder>();
-        Marked last = null;
+    static List<Transition> transitions(List<Job> jobs, Function<Job, Transition> condition) {
+        var alike = new LinkedHashMap<Transition, LongStream.Builder>();
+        Transition last = null;
         LongStream.Builder ofLast = LongStream.builder();
         for (Job job : jobs) {
-            Marked next = condition.apply(job);
+            Transition next = condition.apply(job);
             if (!next.equals(last)) {
                 last = next;
                 ofLast = alike.computeIfAbsent(next, c -> LongStream.builder());
             }
             ofLast.add(job.offset);
         }
-        var changes = new ArrayList<Marked>();
-        alike.forEach((c, offsets) -> changes.add(new Marked(
-                OffsetRuns.of(offsets.build().toArray()),
+        var changes = new ArrayList<Transition>();
+        alike.forEach((c, offsets) -> changes.add(new Transition(
+                OffsetRanges.of(offsets.build().toArray()),
                 c.phase(),
                 c.deliveries(),
                 c.alone(),
-                c.claim(),
-                c.pauseMillis(),
+                c.mark(),
+                c.delayMillis(),
                 c.reason())));
         return changes;
     }

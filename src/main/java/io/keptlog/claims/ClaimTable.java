@@ -17,15 +17,15 @@ final class ClaimTable {
 
     private static final int ENDED_MAX = 10_000;
     /** Fewer claims are remembered if their offsets are scattered: a run takes 16 bytes. */
-    private static final int ENDED_RUNS_MAX = 200_000;
+    private static final int ENDED_RANGES_MAX = 200_000;
 
     private static final int CLAIM_BYTES = 200;
-    private static final int RUN_BYTES = 16;
+    private static final int RANGE_BYTES = 16;
 
     /** @param untilMillis when the lease runs out, or when an ended claim is forgotten */
     private record Timed(Claim claim, long untilMillis) {
-        int runs() {
-            return claim.offsets().runs() + claim.released().runs();
+        int ranges() {
+            return claim.offsets().ranges() + claim.released().ranges();
         }
     }
 
@@ -33,7 +33,7 @@ final class ClaimTable {
     private final TreeSet<Timed> leases =
             new TreeSet<>(Comparator.comparingLong(Timed::untilMillis).thenComparingLong(timed -> timed.claim.token()));
     private final LinkedHashMap<Long, Timed> ended = new LinkedHashMap<>();
-    private int endedRuns;
+    private int endedRanges;
 
     @Nullable
     Claim get(long token) {
@@ -56,7 +56,7 @@ final class ClaimTable {
         } else {
             var timed = new Timed(claim, nowMillis + ENDED_KEPT_MILLIS);
             ended.put(claim.token(), timed);
-            endedRuns += timed.runs();
+            endedRanges += timed.ranges();
             forgetOld(nowMillis);
         }
     }
@@ -68,7 +68,7 @@ final class ClaimTable {
         }
         Timed wasEnded = ended.remove(token);
         if (wasEnded != null) {
-            endedRuns -= wasEnded.runs();
+            endedRanges -= wasEnded.ranges();
         }
         return wasOpen;
     }
@@ -91,16 +91,16 @@ final class ClaimTable {
     void forgetOld(long nowMillis) {
         while (!ended.isEmpty()
                 && (ended.size() > ENDED_MAX
-                        || endedRuns > ENDED_RUNS_MAX
+                        || endedRanges > ENDED_RANGES_MAX
                         || ended.firstEntry().getValue().untilMillis <= nowMillis)) {
-            endedRuns -= ended.pollFirstEntry().getValue().runs();
+            endedRanges -= ended.pollFirstEntry().getValue().ranges();
         }
     }
 
     /** Takes the offsets from this one on out of every claim, and forgets the claims that have no others. */
     void cutAt(long end, long nowMillis) {
         for (Claim claim : all().filter(c -> c.offsets().end() > end).toList()) {
-            OffsetRuns left = claim.offsets().filter(offset -> offset < end);
+            OffsetRanges left = claim.offsets().filter(offset -> offset < end);
             if (left.isEmpty()) {
                 remove(claim.token());
             } else {
@@ -141,6 +141,6 @@ final class ClaimTable {
     }
 
     long heapBytes() {
-        return (long) CLAIM_BYTES * (open.size() + ended.size()) + (long) RUN_BYTES * endedRuns;
+        return (long) CLAIM_BYTES * (open.size() + ended.size()) + (long) RANGE_BYTES * endedRanges;
     }
 }

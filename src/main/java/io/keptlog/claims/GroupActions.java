@@ -3,7 +3,7 @@ package io.keptlog.claims;
 
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
-import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.Progress.DeadLetter;
 import io.keptlog.storage.PartitionLog;
 import java.util.List;
@@ -17,11 +17,11 @@ public interface GroupActions {
      * @return the copy of each of those, or empty if the message was gone
      * @throws io.keptlog.domain.KeptlogException its reason is shown to the group's operator
      */
-    List<Optional<Copy>> copyDeadLetters(
+    List<Optional<DeadLetterCopy>> copyDeadLetters(
             TopicEntry topic, GroupEntry group, PartitionLog source, List<DeadLetter> letters);
 
     /** The offset of the oldest message that this partition of a dead letter topic has; {@link Long#MAX_VALUE} if it was deleted or purged. */
-    long firstKeptCopy(int streamId, Copy.Place place);
+    long firstKeptCopy(int streamId, DeadLetterCopy.Partition place);
 
     void pause(TopicEntry topic, GroupEntry group, String reason);
 }

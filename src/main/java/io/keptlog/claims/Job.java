@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.DeadLetterCopy;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,14 +30,14 @@ final class Job {
     /** Whether it must have its claim to itself. */
     boolean alone;
     /** The mark of its last claim; 0 if nobody has touched it. */
-    int claim;
+    int mark;
     /** The Unix time at which its pause or its schedule ends or has ended; 0 if it had none. */
     long dueMillis;
     /** Why it last failed; else empty. */
     String reason = "";
     /** Set from the move of a dead letter on. Such a job does not hold back the group's stored offset. */
     @Nullable
-    Copy copy;
+    DeadLetterCopy copy;
 
     /** The neighbours in the chain of its key. */
     long before = NONE;
@@ -55,7 +55,7 @@ final class Job {
     }
 
     boolean isRetrying() {
-        return phase == Phase.PAUSED || (phase == Phase.WAITING && deliveries > 0);
+        return phase == Phase.BACKOFF || (phase == Phase.WAITING && deliveries > 0);
     }
 
     boolean isUntried() {
@@ -63,7 +63,7 @@ final class Job {
     }
 
     /** Whether the jobs behind it count as held. */
-    boolean holdsItsKey() {
+    boolean blocksItsKey() {
         return phase == Phase.DEAD || isRetrying();
     }
 }

@@ -4,7 +4,7 @@ package io.keptlog.claims;
 import com.google.common.base.Strings;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
-import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.DeadLetterCopy;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -46,7 +46,7 @@ final class JobCodec {
 
     private final Map<String, Integer> reasonNumbers = new HashMap<>();
     private final List<String> reasons = new ArrayList<>();
-    private final List<Copy.Place> places = new ArrayList<>();
+    private final List<DeadLetterCopy.Partition> places = new ArrayList<>();
     private Job previous = new Job(0);
     private long dueMillis;
     private long copyOffset;
@@ -96,7 +96,7 @@ final class JobCodec {
                 | (job.dueMillis != 0 ? DUE : 0)
                 | (job.before != Job.NONE || job.after != Job.NONE ? CHAIN : 0)
                 | (job.payloadBytes != previous.payloadBytes ? SIZE : 0)
-                | (job.claim != 0 ? DELIVERED : 0)
+                | (job.mark != 0 ? DELIVERED : 0)
                 | (job.reason.isEmpty() ? 0 : REASON)
                 | (job.copy != null ? COPY : 0)
                 | (job.alone ? ALONE : 0)
@@ -130,7 +130,7 @@ final class JobCodec {
         }
         if ((flags & DELIVERED) != 0) {
             out.writeUInt32NoTag(job.deliveries);
-            out.writeFixed32NoTag(job.claim);
+            out.writeFixed32NoTag(job.mark);
         }
         if ((flags & REASON) != 0) {
             writeReason(out, job.reason);
@@ -170,7 +170,7 @@ final class JobCodec {
         job.payloadBytes = (flags & SIZE) != 0 ? in.readUInt32() : previous.payloadBytes;
         if ((flags & DELIVERED) != 0) {
             job.deliveries = in.readUInt32();
-            job.claim = in.readFixed32();
+            job.mark = in.readFixed32();
         }
         if ((flags & REASON) != 0) {
             job.reason = readReason(in);
@@ -213,7 +213,7 @@ final class JobCodec {
         return reasons.get(number);
     }
 
-    private void writeCopy(CodedOutputStream out, Copy copy) throws IOException {
+    private void writeCopy(CodedOutputStream out, DeadLetterCopy copy) throws IOException {
         int number = places.indexOf(copy.place());
         out.writeUInt32NoTag(number < 0 ? places.size() : number);
         if (number < 0) {
@@ -224,12 +224,12 @@ final class JobCodec {
         copyOffset = copy.offset();
     }
 
-    private Copy readCopy(CodedInputStream in) throws IOException {
+    private DeadLetterCopy readCopy(CodedInputStream in) throws IOException {
         int number = in.readUInt32();
         if (number == places.size()) {
             places.add(ChangeCodec.place(in));
         }
         copyOffset += in.readSInt64();
-        return new Copy(places.get(number), copyOffset);
+        return new DeadLetterCopy(places.get(number), copyOffset);
     }
 }

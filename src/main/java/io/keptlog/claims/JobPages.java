@@ -26,9 +26,10 @@ final class JobPages {
     private static final int OPEN_JOB_BYTES = 100;
 
     private final TreeMap<Long, Page> pages = new TreeMap<>();
-    /** For each tally, the pages that have such jobs. */
-    private final List<TreeMap<Long, Page>> having =
-            Tally.VALUES.stream().map(tally -> new TreeMap<Long, Page>()).toList();
+    /** For each category, the pages that have such jobs. */
+    private final List<TreeMap<Long, Page>> having = JobCategory.VALUES.stream()
+            .map(category -> new TreeMap<Long, Page>())
+            .toList();
 
     private final TreeSet<Page> byDue = new TreeSet<>(
             Comparator.<Page>comparingLong(p -> p.summary.nextDueMillis()).thenComparingLong(p -> p.from));
@@ -37,10 +38,10 @@ final class JobPages {
     /** Open pages whose summary is out of date. */
     private final LinkedHashSet<Page> changed = new LinkedHashSet<>();
 
-    private final int[] totals = new int[Tally.VALUES.size()];
+    private final int[] totals = new int[JobCategory.VALUES.size()];
     private long held;
     private long packedBytes;
-    private long packings;
+    private long packCount;
     /** The last of the open pages, if it is known. Most calls are about the neighbour of the previous job. */
     private @Nullable Page recent;
 
@@ -103,27 +104,27 @@ final class JobPages {
     /** The first job at or after this offset. */
     @Nullable
     Job next(long offset) {
-        return next(Tally.ALL, offset);
+        return next(JobCategory.ALL, offset);
     }
 
     /** The first job of this kind at or after this offset. */
     @Nullable
-    Job next(Tally tally, long offset) {
+    Job next(JobCategory category, long offset) {
         trim();
-        Job near = recent != null && recent.spans(offset) ? nextOn(recent, tally, offset) : null;
-        return near != null ? near : search(tally, offset);
+        Job near = recent != null && recent.spans(offset) ? nextOn(recent, category, offset) : null;
+        return near != null ? near : search(category, offset);
     }
 
-    private @Nullable Job search(Tally tally, long offset) {
+    private @Nullable Job search(JobCategory category, long offset) {
         TreeMap<Long, Page> candidates = pages;
-        if (tally != Tally.ALL) {
+        if (category != JobCategory.ALL) {
             refresh();
-            candidates = having.get(tally.index());
+            candidates = having.get(category.index());
         }
         for (Map.Entry<Long, Page> entry = startAt(candidates, offset);
                 entry != null;
                 entry = candidates.higherEntry(entry.getKey())) {
-            Job job = nextOn(entry.getValue(), tally, offset);
+            Job job = nextOn(entry.getValue(), category, offset);
             if (job != null) {
                 return job;
             }
@@ -131,10 +132,10 @@ final class JobPages {
         return null;
     }
 
-    private @Nullable Job nextOn(Page page, Tally tally, long offset) {
+    private @Nullable Job nextOn(Page page, JobCategory category, long offset) {
         List<Job> jobs = open(page);
         for (int index = Page.indexOf(jobs, offset); index < jobs.size(); index++) {
-            if ((Tally.of(jobs.get(index)) & tally.bit()) != 0) {
+            if ((JobCategory.of(jobs.get(index)) & category.bit()) != 0) {
                 return jobs.get(index);
             }
         }
@@ -172,14 +173,14 @@ final class JobPages {
     }
 
     /** A view, for their summaries. */
-    Collection<Page> having(Tally tally) {
+    Collection<Page> having(JobCategory category) {
         refresh();
-        return having.get(tally.index()).values();
+        return having.get(category.index()).values();
     }
 
-    int count(Tally tally) {
+    int count(JobCategory category) {
         refresh();
-        return totals[tally.index()];
+        return totals[category.index()];
     }
 
     long held() {
@@ -226,12 +227,12 @@ final class JobPages {
 
     private void summarize(Page page, Summary now) {
         Summary before = page.summary;
-        for (Tally tally : Tally.VALUES) {
-            totals[tally.index()] += now.count(tally) - before.count(tally);
-            if (now.count(tally) == 0 && before.count(tally) > 0) {
-                having.get(tally.index()).remove(page.from);
-            } else if (now.count(tally) > 0 && before.count(tally) == 0) {
-                having.get(tally.index()).put(page.from, page);
+        for (JobCategory category : JobCategory.VALUES) {
+            totals[category.index()] += now.count(category) - before.count(category);
+            if (now.count(category) == 0 && before.count(category) > 0) {
+                having.get(category.index()).remove(page.from);
+            } else if (now.count(category) > 0 && before.count(category) == 0) {
+                having.get(category.index()).put(page.from, page);
             }
         }
         held += now.held() - before.held();
@@ -263,7 +264,7 @@ final class JobPages {
         Map.Entry<Long, Page> lower = pages.lowerEntry(page.from);
         if (page.packed == null && lower != null) {
             Page earlier = lower.getValue();
-            int size = earlier.jobs != null ? earlier.jobs.size() : earlier.summary.count(Tally.ALL);
+            int size = earlier.jobs != null ? earlier.jobs.size() : earlier.summary.count(JobCategory.ALL);
             if (size + page.open().size() <= Page.JOBS_MAX) {
                 earlier.open().addAll(page.open());
                 change(earlier);
@@ -276,7 +277,7 @@ final class JobPages {
         }
         if (closing.packed == null) {
             packedBytes += closing.pack().length;
-            packings++;
+            packCount++;
         }
         closing.jobs = null;
         open.remove(closing);
@@ -294,7 +295,7 @@ final class JobPages {
             page.stored = true;
         }
         packedBytes = 0;
-        packings = 0;
+        packCount = 0;
         return all;
     }
 
@@ -319,8 +320,8 @@ final class JobPages {
     }
 
     /** How often a page was packed since the last snapshot. A replay takes about as many. */
-    long packings() {
-        return packings;
+    long packCount() {
+        return packCount;
     }
 
     long heapBytes() {

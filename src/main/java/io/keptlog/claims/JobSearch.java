@@ -25,7 +25,7 @@ final class JobSearch {
     JobSearch(ClaimState state, JobChoice choice) {
         this.state = state;
         this.choice = choice;
-        this.key = Indexer.hash(choice.key());
+        this.key = JobFetcher.hash(choice.key());
         this.reason = choice.reason() == null ? null : choice.reason().toLowerCase(Locale.ROOT);
     }
 
@@ -78,16 +78,16 @@ final class JobSearch {
                     .iterator();
         }
         JobState wanted = choice.state();
-        Tally tally = wanted == null
-                ? Tally.ALL
+        JobCategory category = wanted == null
+                ? JobCategory.ALL
                 : switch (wanted) {
-                    case RUNNING -> Tally.RUNNING;
-                    case RETRYING -> Tally.RETRYING;
-                    case SCHEDULED -> Tally.SCHEDULED;
-                    case HELD -> Tally.BEHIND;
-                    case DEAD -> Tally.DEAD;
+                    case RUNNING -> JobCategory.RUNNING;
+                    case RETRYING -> JobCategory.RETRYING;
+                    case SCHEDULED -> JobCategory.SCHEDULED;
+                    case HELD -> JobCategory.BEHIND_KEY;
+                    case DEAD -> JobCategory.DEAD;
                 };
-        return window.all(tally, wanted == JobState.HELD && window.held() == 0 ? Long.MAX_VALUE : fromOffset)
+        return window.all(category, wanted == JobState.HELD && window.held() == 0 ? Long.MAX_VALUE : fromOffset)
                 .iterator();
     }
 
@@ -107,7 +107,7 @@ final class JobSearch {
             case RUNNING -> JobState.RUNNING;
             case DEAD, MOVED -> JobState.DEAD;
             case SCHEDULED -> JobState.SCHEDULED;
-            case PAUSED -> JobState.RETRYING;
+            case BACKOFF -> JobState.RETRYING;
             case WAITING -> job.isRetrying() ? JobState.RETRYING : state.window.isHeld(job) ? JobState.HELD : null;
         };
     }
@@ -121,7 +121,7 @@ final class JobSearch {
     private JobPage.Listed listed(Job job, long wallMillis) {
         JobState jobState = Objects.requireNonNull(stateOf(job));
         boolean comes = jobState == JobState.SCHEDULED || jobState == JobState.RETRYING;
-        Change.Claim claim = jobState == JobState.RUNNING ? state.claims.openWithMark(job.claim) : null;
+        Change.Claim claim = jobState == JobState.RUNNING ? state.claims.openWithMark(job.mark) : null;
         return new JobPage.Listed(
                 job.offset,
                 jobState,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.DeadLetterCopy;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -32,11 +32,11 @@ final class Page {
     /**
      * What can be known of a page without opening it.
      *
-     * @param counts by {@link Tally}
+     * @param counts by {@link JobCategory}
      * @param held jobs, on any page, that the jobs of this one hold back
      * @param followersMax of the longest chain that begins here
      * @param nextDueMillis {@link Long#MAX_VALUE} if no job waits for its time
-     * @param firstInPlace the offset of the first job of that tally
+     * @param firstInPartition the offset of the first job of that category
      * @param oldestCopies the lowest offset of a copy in each place
      */
     record Summary(
@@ -44,41 +44,41 @@ final class Page {
             int held,
             int followersMax,
             long nextDueMillis,
-            long firstInPlace,
-            Map<Copy.Place, Long> oldestCopies) {
+            long firstInPartition,
+            Map<DeadLetterCopy.Partition, Long> oldestCopies) {
         static final Summary EMPTY = of(List.of());
 
         static Summary of(List<Job> jobs) {
-            var counts = new short[Tally.VALUES.size()];
+            var counts = new short[JobCategory.VALUES.size()];
             int held = 0;
             int followersMax = 0;
             long nextDueMillis = Long.MAX_VALUE;
-            long firstInPlace = Long.MAX_VALUE;
-            Map<Copy.Place, Long> copies = new HashMap<>();
+            long firstInPartition = Long.MAX_VALUE;
+            Map<DeadLetterCopy.Partition, Long> copies = new HashMap<>();
             // Neighbours are mostly alike, so they are counted in runs.
             int runBits = 0;
             int run = 0;
             for (Job job : jobs) {
-                int bits = Tally.of(job);
+                int bits = JobCategory.of(job);
                 if (bits != runBits) {
                     add(counts, runBits, run);
                     runBits = bits;
                     run = 0;
                 }
                 run++;
-                held += job.holdsItsKey() ? job.untriedFollowers : 0;
+                held += job.blocksItsKey() ? job.untriedFollowers : 0;
                 followersMax = Math.max(followersMax, job.followers);
-                if (job.phase.waitsForItsTime()) {
+                if (job.phase.hasTimer()) {
                     nextDueMillis = Math.min(nextDueMillis, job.dueMillis);
                 }
                 if (job.copy == null) {
-                    firstInPlace = Math.min(firstInPlace, job.offset);
+                    firstInPartition = Math.min(firstInPartition, job.offset);
                 } else {
                     copies.merge(job.copy.place(), job.copy.offset(), Math::min);
                 }
             }
             add(counts, runBits, run);
-            return new Summary(counts, held, followersMax, nextDueMillis, firstInPlace, Map.copyOf(copies));
+            return new Summary(counts, held, followersMax, nextDueMillis, firstInPartition, Map.copyOf(copies));
         }
 
         private static void add(short[] counts, int bits, int jobs) {
@@ -87,8 +87,8 @@ final class Page {
             }
         }
 
-        int count(Tally tally) {
-            return counts[tally.index()];
+        int count(JobCategory category) {
+            return counts[category.index()];
         }
     }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-import io.keptlog.claims.StoredMachine.Written;
+import io.keptlog.claims.PersistentMachine.Written;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.Durability.Evidence;
@@ -13,7 +13,7 @@ import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.ClaimCall;
-import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.Decided;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions;
@@ -72,7 +72,7 @@ final class PartitionClaims {
     private final int groupId;
     private final ClaimEnvironment environment;
     private final ClaimMemory memory;
-    private final Indexer indexer;
+    private final JobFetcher fetcher;
     private final ClaimMemory.Owner owner;
     private final Set<Runnable> waiters = ConcurrentHashMap.newKeySet(1);
     /** Held while dead letters are moved or the group is paused. */
@@ -80,10 +80,10 @@ final class PartitionClaims {
 
     private final ReentrantLock lock = new ReentrantLock();
     // Written under the lock.
-    private volatile @Nullable StoredMachine loaded;
-    private volatile boolean retired;
+    private volatile @Nullable PersistentMachine loaded;
+    private volatile boolean unloaded;
     private volatile long nextExpiryMillis = Long.MAX_VALUE;
-    private volatile long heldUntilMillis;
+    private volatile long suspendedUntilMillis;
     private volatile boolean hasDeadLetters;
     private volatile boolean mustPause;
     private volatile boolean large;
@@ -107,7 +107,7 @@ final class PartitionClaims {
         this.groupId = groupId;
         this.environment = environment;
         this.memory = memory;
-        this.indexer = new Indexer(log, groupId);
+        this.fetcher = new JobFetcher(log, groupId);
         this.owner = new ClaimMemory.Owner(ref().streamId(), ref().topicId(), groupId);
         this.usedAtMillis = nowMillis();
     }
@@ -122,12 +122,12 @@ final class PartitionClaims {
 
     /** False if the partition was opened anew, or this object was given up. */
     boolean serves(PartitionLog otherLog, ClaimLog otherRecords) {
-        return !retired && log == otherLog && records.equals(otherRecords);
+        return !unloaded && log == otherLog && records.equals(otherRecords);
     }
 
-    /** Thrown by a step that came too late: the {@link ClaimKeeper} repeats the call with a successor. */
-    static final class Retired extends RuntimeException {
-        Retired() {
+    /** Thrown by a step that came too late: the {@link ClaimCoordinator} repeats the call with a successor. */
+    static final class Unloaded extends RuntimeException {
+        Unloaded() {
             super(null, null, false, false);
         }
     }
@@ -169,15 +169,15 @@ final class PartitionClaims {
                 switch (call) {
                     case ClaimCall.Claim c -> claim(c, deadline);
                     case ClaimCall.Acknowledge c -> settle(Caller.WORKER, false, deadline, machine -> {
-                        indexer.catchUp(machine, machine.readingNeededFor(c.token()), deadline);
+                        fetcher.catchUp(machine, machine.keysNeededUpTo(c.token()), deadline);
                         return machine.acknowledge(c);
                     });
                     case ClaimCall.Release c -> settle(Caller.WORKER, true, deadline, machine -> {
-                        indexer.catchUp(machine, machine.readingNeededFor(c.token()), deadline);
+                        fetcher.catchUp(machine, machine.keysNeededUpTo(c.token()), deadline);
                         return machine.release(c);
                     });
                     case ClaimCall.Unblock c -> settle(Caller.SERVER, false, deadline, machine -> {
-                        indexer.catchUp(machine, machine.readingNeededForAll(), deadline);
+                        fetcher.catchUp(machine, machine.keysNeededUpToForAll(), deadline);
                         machine.unblock(c);
                         return 1;
                     });
@@ -186,9 +186,9 @@ final class PartitionClaims {
                     case ClaimCall.Inspect c -> inspect(deadline);
                     case ClaimCall.ListJobs c -> list(c, deadline);
                     case ClaimCall.Decide c -> decide(c, deadline);
-                    case ClaimCall.OldestNeededCopy c -> step(Caller.LOOKER, deadline, machine -> machine.state()
+                    case ClaimCall.OldestNeededCopy c -> step(Caller.READ_ONLY, deadline, machine -> machine.state()
                                     .window
-                                    .oldestCopies(Tally.REVIVED)
+                                    .oldestCopies(JobCategory.REDRIVEN)
                                     .getOrDefault(c.place(), Long.MAX_VALUE))
                             .result;
                 };
@@ -198,8 +198,8 @@ final class PartitionClaims {
     private Grant claim(ClaimCall.Claim call, Deadline deadline) {
         var half = Deadline.inNanos(deadline.remainingNanos() / 2);
         while (true) {
-            Stepped<Optional<Grant>> step =
-                    step(Caller.CLAIMER, deadline, machine -> Optional.ofNullable(pick(machine, machine.wanted(call)))
+            Stepped<Optional<Grant>> step = step(
+                    Caller.CLAIMER, deadline, machine -> Optional.ofNullable(pick(machine, machine.pickRequest(call)))
                             .map(jobs -> jobs.isEmpty() ? Grant.NOTHING : machine.claim(jobs, call)));
             if (step.result.isPresent()) {
                 if (!step.result.get().isEmpty()) {
@@ -208,15 +208,15 @@ final class PartitionClaims {
                 return step.result.get();
             }
             if (half.passed()) {
-                throw Indexer.stillReading();
+                throw JobFetcher.stillReading();
             }
             letOthersIn();
         }
     }
 
-    /** As {@link Indexer#pick}. */
-    private @Nullable List<Job> pick(ClaimMachine machine, Window.Wanted wanted) {
-        return machine.mayClaim() ? indexer.pick(machine, wanted) : List.of();
+    /** As {@link JobFetcher#pick}. */
+    private @Nullable List<Job> pick(ClaimMachine machine, Window.PickRequest wanted) {
+        return machine.mayClaim() ? fetcher.pick(machine, wanted) : List.of();
     }
 
     /** The lock is not fair, so a thread that takes it again at once would keep it. */
@@ -274,14 +274,14 @@ final class PartitionClaims {
 
     private Progress inspect(Deadline deadline) {
         boolean unused = look(
-                Caller.LOOKER,
+                Caller.READ_ONLY,
                 deadline,
                 machine -> machine.intake.backlog() < COUNTED_BACKLOG_MAX
                         && !machine.intake.restIsDelayed()
-                        && memory.isPlentiful());
+                        && memory.hasRoomToReadAhead());
         LogStatus status = log.status();
         return step(
-                        Caller.LOOKER,
+                        Caller.READ_ONLY,
                         deadline,
                         machine -> machine.progress(
                                 status.firstOffset(),
@@ -294,8 +294,8 @@ final class PartitionClaims {
     private JobPage list(ClaimCall.ListJobs call, Deadline deadline) {
         boolean needsLog = JobSearch.needsTheLog(call.choice());
         boolean more =
-                look(Caller.LOOKER, deadline, machine -> needsLog && machine.intake.backlog() < LISTED_BACKLOG_MAX);
-        return step(Caller.LOOKER, deadline, machine -> new JobSearch(machine.state(), call.choice())
+                look(Caller.READ_ONLY, deadline, machine -> needsLog && machine.intake.backlog() < LISTED_BACKLOG_MAX);
+        return step(Caller.READ_ONLY, deadline, machine -> new JobSearch(machine.state(), call.choice())
                         .list(
                                 call.fromOffset(),
                                 more ? machine.intake.nextOffset() : Long.MAX_VALUE,
@@ -308,7 +308,7 @@ final class PartitionClaims {
         JobChoice choice = call.choice();
         List<Long> offsets = choice.offsets();
         // A sketch would be dropped before the decision, with all that it has read.
-        Caller caller = call.dryRun() ? Caller.LOOKER : Caller.SERVER;
+        Caller caller = call.dryRun() ? Caller.READ_ONLY : Caller.SERVER;
         boolean more = look(
                 caller,
                 deadline,
@@ -316,7 +316,7 @@ final class PartitionClaims {
                         ? JobSearch.needsTheLog(choice)
                         : machine.intake.nextOffset() <= offsets.getLast());
         Stepped<Decided> step = step(caller, deadline, machine -> {
-            indexer.catchUp(machine, machine.readingNeededForAll(), deadline);
+            fetcher.catchUp(machine, machine.keysNeededUpToForAll(), deadline);
             long unread = machine.intake.nextOffset();
             String limit = !more && JobSearch.canInclude(choice, unread) ? limit(machine) : null;
             Decided decided = machine.decide(call, more ? unread : Long.MAX_VALUE);
@@ -343,7 +343,7 @@ final class PartitionClaims {
         } while (more && !reading.passed());
         if (hasCopies && nowMillis() >= checkCopiesAtMillis) {
             checkCopiesAtMillis = nowMillis() + COPIES_CHECKED_MILLIS;
-            step(Caller.LOOKER, deadline, machine -> machine.state().window.oldestCopies(Tally.ALL))
+            step(Caller.READ_ONLY, deadline, machine -> machine.state().window.oldestCopies(JobCategory.ALL))
                     .result
                     .forEach((place, oldest) -> checkCopies(place, oldest, reading, deadline));
         }
@@ -352,10 +352,10 @@ final class PartitionClaims {
 
     private boolean readAhead(Caller caller, ClaimMachine machine, Predicate<ClaimMachine> wanted) {
         try {
-            return indexer.readAhead(machine, () -> wanted.test(machine));
+            return fetcher.readAhead(machine, () -> wanted.test(machine));
         } catch (KeptlogException e) {
             // A decision must not pass over jobs in silence. Those behind damage cannot run either.
-            if (caller != Caller.LOOKER && e.code() != ErrorCode.PARTITION_DAMAGED) {
+            if (caller != Caller.READ_ONLY && e.code() != ErrorCode.PARTITION_DAMAGED) {
                 throw e;
             }
             LOG.debug(
@@ -367,7 +367,7 @@ final class PartitionClaims {
         }
     }
 
-    private void checkCopies(Copy.Place place, long oldest, Deadline asking, Deadline deadline) {
+    private void checkCopies(DeadLetterCopy.Partition place, long oldest, Deadline asking, Deadline deadline) {
         long firstKept;
         try {
             firstKept = asking.passed() ? 0 : environment.actions().get().firstKeptCopy(ref().streamId(), place);
@@ -395,7 +395,7 @@ final class PartitionClaims {
 
     /** Why new messages wait for lack of room; null if none does. It is logged from time to time. */
     private @Nullable String limit(ClaimMachine machine) {
-        Intake.Limit limit = machine.intake.limit();
+        JobIntake.Limit limit = machine.intake.limit();
         if (limit == null
                 || machine.intake.restIsDelayed()
                 || machine.intake.nextOffset() >= log.status().visibleEnd()) {
@@ -403,8 +403,8 @@ final class PartitionClaims {
         }
         String reason = "New messages wait, because "
                 + switch (limit) {
-                    case JOBS -> Intake.JOBS_MAX + " older ones are not finished, which is the limit.";
-                    case UPGRADE -> Intake.SHORT_WINDOW
+                    case JOBS -> JobIntake.JOBS_MAX + " older ones are not finished, which is the limit.";
+                    case UPGRADE -> JobIntake.JOBS_MAX_SMALL
                             + " older ones are not finished, which is the limit until every broker is upgraded.";
                     case MEMORY -> "the server's memory for claims is used up. " + largestOwner()
                             + " Retry or skip its jobs, or give the server a larger heap.";
@@ -459,7 +459,7 @@ final class PartitionClaims {
 
     /** 0 if there is work now. */
     private long nextWorkMillis(ClaimMachine machine) {
-        List<Job> jobs = pick(machine, new Window.Wanted(1, 1, false));
+        List<Job> jobs = pick(machine, new Window.PickRequest(1, 1, false));
         if (jobs == null) {
             return nowMillis();
         }
@@ -481,7 +481,7 @@ final class PartitionClaims {
         /** Background work, or an operator's decision. */
         SERVER,
         /** Starts no lease, and stores nothing for a group that has never claimed. */
-        LOOKER
+        READ_ONLY
     }
 
     private <T> Stepped<T> step(Caller caller, Deadline deadline, Function<ClaimMachine, T> action) {
@@ -490,17 +490,17 @@ final class PartitionClaims {
         }
         try {
             do {
-                if (retired) {
-                    throw new Retired();
+                if (unloaded) {
+                    throw new Unloaded();
                 }
                 Group group = requireGroup();
                 Now now = environment.clock().get();
-                StoredMachine stored = current(caller, group, now);
+                PersistentMachine stored = current(caller, group, now);
                 T result;
                 try {
                     stored.machine.advance(now, group.options(), memory.isShortFor(owner));
                     if (caller == Caller.CLAIMER || caller == Caller.WORKER) {
-                        stored.machine.workerCalls();
+                        stored.machine.beginReplayedLeases();
                     }
                     result = action.apply(stored.machine);
                 } catch (KeptlogException refusal) {
@@ -527,16 +527,16 @@ final class PartitionClaims {
                 ErrorCode.TRANSIENT_NOT_ACCEPTED, "The group is too busy in this partition. Nothing was changed.", 1);
     }
 
-    private StoredMachine current(Caller caller, Group group, Now now) {
+    private PersistentMachine current(Caller caller, Group group, Now now) {
         GroupOptions options = group.options();
-        boolean storesJobs = environment.catalog().uses(Format.JOBS);
-        boolean onlySketch = caller == Caller.LOOKER && !group.entry.claimed();
-        StoredMachine stored = loaded;
-        if (stored != null && stored.isCurrent() && stored.machine.suits(options, storesJobs)) {
+        boolean jobsFormat = environment.catalog().uses(Format.JOBS);
+        boolean onlySketch = caller == Caller.READ_ONLY && !group.entry.claimed();
+        PersistentMachine stored = loaded;
+        if (stored != null && stored.isCurrent() && stored.machine.isCompatible(options, jobsFormat)) {
             // A sketch holds back no retention, so what was deleted under it is not lost.
             if (!sketch
                     || (onlySketch
-                            && stored.machine.state().window.floor()
+                            && stored.machine.state().window.startOffset()
                                     >= log.status().firstOffset())) {
                 return stored;
             }
@@ -547,17 +547,17 @@ final class PartitionClaims {
         sketch = onlySketch && !hasRecords;
         if (chargedBytes == 0 && !hasRecords && !memory.hasRoomForAGroup(owner)) {
             // The budget does not count this object, so it must not stay either.
-            retired = true;
+            unloaded = true;
             throw KeptlogException.retryable(
                     ErrorCode.SERVER_BUSY,
                     "The server's memory for claims is used up; delete groups that are not needed, or give it a larger heap.",
                     5);
         }
-        stored = new StoredMachine(
+        stored = new PersistentMachine(
                 records,
                 log,
                 options,
-                storesJobs,
+                jobsFormat,
                 environment.bootId(),
                 environment.random().get(),
                 now);
@@ -565,7 +565,7 @@ final class PartitionClaims {
         return stored;
     }
 
-    private boolean store(StoredMachine stored, boolean begins, Now now, Deadline deadline) {
+    private boolean store(PersistentMachine stored, boolean begins, Now now, Deadline deadline) {
         if (sketch) {
             List<Change> unused = stored.machine.changes.take();
             return true;
@@ -592,27 +592,29 @@ final class PartitionClaims {
 
     /** Lets {@link #needsTick} and the memory budget know the state without the lock. */
     private void publish() {
-        StoredMachine stored = loaded;
+        PersistentMachine stored = loaded;
         long bytes = stored == null ? 0 : ClaimMemory.GROUP_BYTES + stored.heapBytes();
         memory.charge(owner, chargedBytes, bytes);
         chargedBytes = bytes;
         nextExpiryMillis =
                 stored == null ? Long.MAX_VALUE : stored.machine.state().claims.nextExpiryMillis();
-        heldUntilMillis = stored == null ? 0 : stored.machine.heldUntilMillis();
-        hasDeadLetters = stored != null && stored.machine.state().window.count(Tally.BLOCKED) > 0;
+        suspendedUntilMillis = stored == null ? 0 : stored.machine.suspendedUntilMillis();
+        hasDeadLetters = stored != null && stored.machine.state().window.count(JobCategory.BLOCKED) > 0;
         hasCopies = stored != null
-                && stored.machine.state().window.count(Tally.ALL)
-                        > stored.machine.state().window.count(Tally.IN_PLACE);
+                && stored.machine.state().window.count(JobCategory.ALL)
+                        > stored.machine.state().window.count(JobCategory.IN_PARTITION);
         large = stored != null && stored.recordBytes() > IDLE_RECORDS_MAX_BYTES && hasManyJobs(stored);
         boolean mostlyMoved = stored != null && stored.machine.intake.isMostlyMoved();
         canGiveUp = mostlyMoved
-                || (stored != null && hasManyJobs(stored) && stored.machine.intake.rereadable() > 2 * Intake.JOBS_MIN);
-        fullOfMoved = stored != null && mostlyMoved && stored.machine.intake.limit() == Intake.Limit.JOBS;
+                || (stored != null
+                        && hasManyJobs(stored)
+                        && stored.machine.intake.rereadable() > 2 * JobIntake.JOBS_MIN);
+        fullOfMoved = stored != null && mostlyMoved && stored.machine.intake.limit() == JobIntake.Limit.JOBS;
         mustPause = stored != null && stored.machine.mustPause();
     }
 
-    private static boolean hasManyJobs(StoredMachine stored) {
-        return stored.machine.state().window.count(Tally.ALL) > Page.JOBS_MAX;
+    private static boolean hasManyJobs(PersistentMachine stored) {
+        return stored.machine.state().window.count(JobCategory.ALL) > Page.JOBS_MAX;
     }
 
     // --- without a call ---
@@ -629,11 +631,11 @@ final class PartitionClaims {
     }
 
     private boolean mustMakeRoom() {
-        return fullOfMoved || (canGiveUp && memory.mustGiveUp(owner));
+        return fullOfMoved || (canGiveUp && memory.mustEvict(owner));
     }
 
     private void makeRoom(Deadline deadline) {
-        step(Caller.LOOKER, deadline, machine -> {
+        step(Caller.READ_ONLY, deadline, machine -> {
             if (machine.intake.isMostlyMoved() && mustMakeRoom()) {
                 LOG.warn(
                         "A group must make room, and forgets its oldest moved dead letters. They stay in their topic, but"
@@ -641,11 +643,11 @@ final class PartitionClaims {
                         ref(),
                         groupId,
                         machine.intake.forgetOldestMoved());
-            } else if (!memory.mustGiveUp(owner) || !machine.intake.giveUpNewest()) {
+            } else if (!memory.mustEvict(owner) || !machine.intake.evictNewest()) {
                 return false;
             }
-            machine.state().window.rest();
-            Optional.ofNullable(loaded).ifPresent(StoredMachine::oweSnapshot);
+            machine.state().window.packOpenPages();
+            Optional.ofNullable(loaded).ifPresent(PersistentMachine::requestSnapshot);
             return true;
         });
         wakeWaiters();
@@ -654,7 +656,7 @@ final class PartitionClaims {
     private boolean isOver(Group group) {
         return nowMillis() - usedAtMillis > IDLE_MILLIS
                 && nextExpiryMillis == Long.MAX_VALUE
-                && nowMillis() >= heldUntilMillis
+                && nowMillis() >= suspendedUntilMillis
                 && !large
                 && !owesFollowUp(group);
     }
@@ -664,14 +666,14 @@ final class PartitionClaims {
         var deadline = Deadline.in(environment.writeTimeout());
         Group group = group(environment.catalog().state());
         if (group == null || log.status().state() == LogStatus.State.CLOSED) {
-            retire(false, deadline);
+            unload(false, deadline);
         } else if (nextExpiryMillis <= nowMillis() || needsFollowUp(group)) {
             step(Caller.SERVER, deadline, machine -> true);
             followUp(deadline);
         } else if (mustMakeRoom()) {
             makeRoom(deadline);
         } else if (isOver(group)) {
-            retire(true, deadline);
+            unload(true, deadline);
         }
     }
 
@@ -706,7 +708,7 @@ final class PartitionClaims {
             }
             followUpFailure = failure;
             followUpNotBeforeMillis = nowMillis() + AFTER_FAILURE_MILLIS;
-        } catch (Retired e) {
+        } catch (Unloaded e) {
             LOG.debug("Dead letters are left to a successor: partition={} group={}", ref(), groupId);
         } finally {
             followUp.unlock();
@@ -733,7 +735,7 @@ final class PartitionClaims {
             return;
         }
         boolean skip = group.options().deadLetterTopic() == null;
-        List<Optional<Copy>> copies = skip
+        List<Optional<DeadLetterCopy>> copies = skip
                 ? Collections.nCopies(letters.size(), Optional.empty())
                 : environment.actions().get().copyDeadLetters(group.topic, group.entry, log, letters);
         step(Caller.SERVER, deadline, machine -> {
@@ -750,17 +752,17 @@ final class PartitionClaims {
     }
 
     /**
-     * Gives the memory back. Later calls throw {@link Retired}.
+     * Gives the memory back. Later calls throw {@link Unloaded}.
      *
-     * @param inOrder whether to put on record that no claim was forgotten, and to shrink the records
+     * @param inOrder whether to put on record that no claim was forgotten, and to compact the records
      */
-    void retire(boolean inOrder, Deadline deadline) {
+    void unload(boolean inOrder, Deadline deadline) {
         if (!deadline.tryLock(lock)) {
             return;
         }
         try {
-            StoredMachine stored = loaded;
-            retired = true;
+            PersistentMachine stored = loaded;
+            unloaded = true;
             loaded = null;
             if (inOrder && stored != null && !sketch) {
                 Now now = environment.clock().get();
@@ -769,7 +771,7 @@ final class PartitionClaims {
                     stored.machine.advance(now, group.options(), false);
                     stored.machine.unguard();
                     if (stored.store(false, now, deadline)) {
-                        stored.shrink(now, deadline);
+                        stored.compact(now, deadline);
                     }
                 }
             }
@@ -780,7 +782,7 @@ final class PartitionClaims {
         }
     }
 
-    boolean isRetired() {
-        return retired;
+    boolean isUnloaded() {
+        return unloaded;
     }
 }

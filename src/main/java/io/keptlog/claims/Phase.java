@@ -10,7 +10,7 @@ enum Phase {
     /** A dead letter in its partition. It holds back its key. */
     DEAD,
     /** Comes again at its time, and holds back its key until then. */
-    PAUSED,
+    BACKOFF,
     /** Has never been due, and has no place among the jobs of its key yet. */
     SCHEDULED,
     /** A dead letter that was copied to its topic. The group has passed it, and remembers it for an operator. */
@@ -31,17 +31,17 @@ enum Phase {
     boolean mayBecome(Phase next) {
         return switch (this) {
             case WAITING -> next == RUNNING;
-            case RUNNING -> next == WAITING || next == PAUSED || next == DEAD;
+            case RUNNING -> next == WAITING || next == BACKOFF || next == DEAD;
             case DEAD -> next == WAITING || next == MOVED;
-            case PAUSED, SCHEDULED, MOVED -> next == WAITING;
+            case BACKOFF, SCHEDULED, MOVED -> next == WAITING;
         };
     }
 
-    boolean waitsForItsTime() {
-        return this == PAUSED || this == SCHEDULED;
+    boolean hasTimer() {
+        return this == BACKOFF || this == SCHEDULED;
     }
 
-    boolean takesItsKeysTurn() {
+    boolean isOrderedByKey() {
         return this != SCHEDULED && this != MOVED;
     }
 }

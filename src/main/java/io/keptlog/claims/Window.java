@@ -2,7 +2,7 @@
 package io.keptlog.claims;
 
 import com.google.common.collect.Comparators;
-import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.GroupOptions.Order;
 import io.keptlog.domain.claims.Progress;
 import java.util.ArrayList;
@@ -41,14 +41,16 @@ final class Window {
     // --- looking ---
 
     /** The group knows nothing of the messages from this offset on. */
-    long end() {
+    long endOffset() {
         return end;
     }
 
     /** The oldest message that is not finished, and was not moved. */
-    long floor() {
-        var inPlace = pages.having(Tally.IN_PLACE);
-        return inPlace.isEmpty() ? end : inPlace.iterator().next().summary.firstInPlace();
+    long startOffset() {
+        var inPartition = pages.having(JobCategory.IN_PARTITION);
+        return inPartition.isEmpty()
+                ? end
+                : inPartition.iterator().next().summary.firstInPartition();
     }
 
     @Nullable
@@ -58,17 +60,17 @@ final class Window {
     }
 
     @Nullable
-    Job next(Tally tally, long offset) {
-        return pages.next(tally, offset);
+    Job next(JobCategory category, long offset) {
+        return pages.next(category, offset);
     }
 
     /** Ascending, and lazy. */
-    Stream<Job> all(Tally tally, long fromOffset) {
-        return Stream.iterate(next(tally, fromOffset), Objects::nonNull, job -> next(tally, job.offset + 1));
+    Stream<Job> all(JobCategory category, long fromOffset) {
+        return Stream.iterate(next(category, fromOffset), Objects::nonNull, job -> next(category, job.offset + 1));
     }
 
-    int count(Tally tally) {
-        return pages.count(tally);
+    int count(JobCategory category) {
+        return pages.count(category);
     }
 
     long held() {
@@ -76,7 +78,7 @@ final class Window {
     }
 
     boolean isHeld(Job job) {
-        return job.isUntried() && job.before != Job.NONE && first(job).holdsItsKey();
+        return job.isUntried() && job.before != Job.NONE && first(job).blocksItsKey();
     }
 
     /** Unix time; {@link Long#MAX_VALUE} if no job waits for its time. */
@@ -86,7 +88,7 @@ final class Window {
 
     /** The jobs behind which most others wait. */
     List<Progress.Blocking> blocking(int max) {
-        return pages.having(Tally.ALL).stream()
+        return pages.having(JobCategory.ALL).stream()
                 .filter(page -> page.summary.followersMax() > 0)
                 .collect(Comparators.greatest(max, Comparator.comparingInt((Page page) -> page.summary.followersMax())))
                 .stream()
@@ -99,9 +101,9 @@ final class Window {
     }
 
     /** The lowest offset of a copy in each place, among the pages that have jobs of this kind. */
-    Map<Copy.Place, Long> oldestCopies(Tally tally) {
-        Map<Copy.Place, Long> oldest = new HashMap<>();
-        pages.having(tally)
+    Map<DeadLetterCopy.Partition, Long> oldestCopies(JobCategory category) {
+        Map<DeadLetterCopy.Partition, Long> oldest = new HashMap<>();
+        pages.having(category)
                 .forEach(page ->
                         page.summary.oldestCopies().forEach((place, offset) -> oldest.merge(place, offset, Math::min)));
         return oldest;
@@ -112,7 +114,7 @@ final class Window {
      *
      * @param prefetches whether its worker needs only one job now. Then it gets as few keys as possible, because no other worker can have those
      */
-    record Wanted(int maxMessages, long maxBytes, boolean prefetches) {}
+    record PickRequest(int maxMessages, long maxBytes, boolean prefetches) {}
 
     /** @param full whether a limit of the claim keeps further jobs out */
     record Pick(List<Job> jobs, boolean full) {}
@@ -122,11 +124,11 @@ final class Window {
      *
      * @param comesAlone whether a job must have its claim to itself
      */
-    Pick pick(Wanted wanted, Predicate<Job> comesAlone) {
+    Pick pick(PickRequest wanted, Predicate<Job> comesAlone) {
         int maxMessages = wanted.maxMessages;
         var picked = new ArrayList<Job>();
         var followers = new PriorityQueue<>(BY_OFFSET);
-        Job head = next(Tally.READY, 0);
+        Job head = next(JobCategory.READY, 0);
         long bytes = 0;
         long reach = Long.MAX_VALUE;
         boolean full = false;
@@ -135,7 +137,7 @@ final class Window {
             if (head != null && (next == null || (!wanted.prefetches && head.offset < next.offset))) {
                 next = head;
                 reach = wanted.prefetches ? head.offset + PREFETCH_REACH : reach;
-                head = picked.size() + 1 < maxMessages ? next(Tally.READY, head.offset + 1) : null;
+                head = picked.size() + 1 < maxMessages ? next(JobCategory.READY, head.offset + 1) : null;
             } else {
                 followers.poll();
             }
@@ -184,7 +186,7 @@ final class Window {
                 job.read = true;
                 job.key = seen.key;
                 job.payloadBytes = seen.payloadBytes;
-                if (job.claim == 0) {
+                if (job.mark == 0) {
                     job.phase = seen.phase;
                     job.dueMillis = seen.dueMillis;
                 }
@@ -195,7 +197,7 @@ final class Window {
     /** Forgets what the log has said of the jobs from this offset on that nobody has touched. */
     void unread(long fromOffset) {
         for (Job job = pages.next(fromOffset); job != null; job = pages.next(job.offset + 1)) {
-            if (job.claim == 0 && job.read) {
+            if (job.mark == 0 && job.read) {
                 update(job.offset, same -> {
                     same.read = false;
                     same.key = Job.NO_KEY;
@@ -210,17 +212,16 @@ final class Window {
     /** Ends the pauses and schedules up to this time. Jobs of a key that become due together keep the order of their offsets. */
     void wake(long wallMillis) {
         for (long page : pages.pagesDueBy(wallMillis)) {
-            for (long offset :
-                    pages.offsetsOnPage(page, job -> job.phase.waitsForItsTime() && job.dueMillis <= wallMillis)) {
+            for (long offset : pages.offsetsOnPage(page, job -> job.phase.hasTimer() && job.dueMillis <= wallMillis)) {
                 update(offset, job -> job.phase = Phase.WAITING);
             }
         }
     }
 
     /** For a wall clock that was set: a pause keeps its length. */
-    void shiftPauses(long millis) {
-        for (Job job = next(Tally.RETRYING, 0); job != null; job = pages.next(job.offset + 1)) {
-            if (job.phase == Phase.PAUSED) {
+    void shiftTimers(long millis) {
+        for (Job job = next(JobCategory.RETRYING, 0); job != null; job = pages.next(job.offset + 1)) {
+            if (job.phase == Phase.BACKOFF) {
                 pages.edit(job.offset).dueMillis += millis;
             }
         }
@@ -251,7 +252,7 @@ final class Window {
      * @param to exclusive
      * @param which of the jobs between them
      */
-    void finish(long from, long to, Tally which) {
+    void finish(long from, long to, JobCategory which) {
         extendTo(from);
         long at = from;
         while (at < Math.min(to, end)) {
@@ -270,7 +271,7 @@ final class Window {
 
     /** Other messages will get the offsets from this one on. */
     void cutAt(long logEnd) {
-        finish(logEnd, end, Tally.ALL);
+        finish(logEnd, end, JobCategory.ALL);
         end = logEnd;
     }
 
@@ -278,7 +279,7 @@ final class Window {
 
     /** {@link Job#NO_KEY} if the job belongs in none. */
     private long chain(Job job) {
-        if (!job.read || !job.phase.takesItsKeysTurn()) {
+        if (!job.read || !job.phase.isOrderedByKey()) {
             return Job.NO_KEY;
         }
         return switch (order) {
@@ -308,7 +309,7 @@ final class Window {
     }
 
     private static void count(Job first, Job follower, int sign) {
-        first.followers += follower.phase == Phase.WAITING || follower.phase == Phase.PAUSED ? sign : 0;
+        first.followers += follower.phase == Phase.WAITING || follower.phase == Phase.BACKOFF ? sign : 0;
         first.untriedFollowers += follower.isUntried() ? sign : 0;
     }
 
@@ -371,7 +372,7 @@ final class Window {
         end = snapshotEnd;
     }
 
-    void rest() {
+    void packOpenPages() {
         pages.closeAll();
     }
 
@@ -380,9 +381,9 @@ final class Window {
         return pages.packedBytes();
     }
 
-    /** See {@link JobPages#packings}. */
-    long packings() {
-        return pages.packings();
+    /** See {@link JobPages#packCount}. */
+    long packCount() {
+        return pages.packCount();
     }
 
     long heapBytes() {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster;
 
-import io.keptlog.claims.ClaimKeeper;
+import io.keptlog.claims.ClaimCoordinator;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.cluster.ClusterSettings.PeerEndpoint;
 import io.keptlog.cluster.bookies.BookieMonitor;
@@ -354,9 +354,9 @@ public final class BookKeeperStore implements AutoCloseable {
         return offsets;
     }
 
-    /** @param keeper carries out the calls for the partitions of this broker */
-    public ClaimRouter claims(ClaimKeeper keeper) {
-        return claims.servedBy(keeper);
+    /** @param coordinator carries out the calls for the partitions of this broker */
+    public ClaimRouter claims(ClaimCoordinator coordinator) {
+        return claims.servedBy(coordinator);
     }
 
     public RecoveryReports reports() {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.config;
 
+import io.keptlog.claims.ClaimCoordinator;
 import io.keptlog.claims.ClaimEnvironment;
-import io.keptlog.claims.ClaimKeeper;
 import io.keptlog.claims.GroupActions;
 import io.keptlog.claims.Now;
 import io.keptlog.domain.HeapBudget;
@@ -26,20 +26,20 @@ import org.springframework.context.annotation.Import;
 class ClaimsConfiguration {
     /** Stops after the web server, and before the archive's last commit, which must have what the groups store when they stop. */
     @Bean
-    SmartLifecycle claimsLifecycle(ClaimKeeper keeper) {
+    SmartLifecycle claimsLifecycle(ClaimCoordinator coordinator) {
         return new SmartLifecycle() {
             private volatile boolean running;
 
             @Override
             public void start() {
-                keeper.start();
+                coordinator.start();
                 running = true;
             }
 
             @Override
             public void stop() {
                 running = false;
-                keeper.close();
+                coordinator.close();
             }
 
             @Override
@@ -60,7 +60,7 @@ class ClaimsConfiguration {
     }
 
     @Bean(destroyMethod = "")
-    ClaimKeeper claimKeeper(
+    ClaimCoordinator claimCoordinator(
             Catalog catalog,
             DurabilityStrategies strategies,
             ObjectProvider<GroupActions> actions,
@@ -68,7 +68,7 @@ class ClaimsConfiguration {
             BootId boot,
             InstantSource clock,
             KeptlogProperties properties) {
-        return new ClaimKeeper(new ClaimEnvironment(
+        return new ClaimCoordinator(new ClaimEnvironment(
                 catalog,
                 strategies,
                 actions::getObject,

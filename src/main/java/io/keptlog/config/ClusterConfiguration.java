@@ -4,7 +4,7 @@ package io.keptlog.config;
 import io.grpc.TlsChannelCredentials;
 import io.grpc.TlsServerCredentials;
 import io.keptlog.access.SigningKey;
-import io.keptlog.claims.ClaimKeeper;
+import io.keptlog.claims.ClaimCoordinator;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.cluster.BookKeeperStore;
 import io.keptlog.cluster.ClusterSettings;
@@ -164,8 +164,8 @@ public class ClusterConfiguration {
     }
 
     @Bean
-    ClaimRouter claimRouter(BookKeeperStore store, ClaimKeeper keeper) {
-        return store.claims(keeper);
+    ClaimRouter claimRouter(BookKeeperStore store, ClaimCoordinator coordinator) {
+        return store.claims(coordinator);
     }
 
     @Bean

@@ -2,7 +2,7 @@
 package io.keptlog.config;
 
 import io.keptlog.access.SigningKey;
-import io.keptlog.claims.ClaimKeeper;
+import io.keptlog.claims.ClaimCoordinator;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.StreamEntry;
@@ -127,8 +127,8 @@ public class FileStoreConfiguration {
     }
 
     @Bean
-    ClaimRouter claimRouter(OpenLogs logs, FileOffsetStore offsets, ClaimKeeper keeper) {
-        return new LocalClaims(logs, offsets::claims, keeper);
+    ClaimRouter claimRouter(OpenLogs logs, FileOffsetStore offsets, ClaimCoordinator coordinator) {
+        return new LocalClaims(logs, offsets::claims, coordinator);
     }
 
     @Bean

@@ -19,13 +19,13 @@ class ClaimMemoryTest {
         memory.charge(ALSO_LARGE, 0, 350_000);
         assertThat(memory.isShortFor(LARGE)).isTrue();
         assertThat(memory.isShortFor(ALSO_LARGE)).isTrue();
-        assertThat(memory.mustGiveUp(LARGE)).isFalse();
+        assertThat(memory.mustEvict(LARGE)).isFalse();
         assertThat(memory.hasRoomForAGroup(SMALL)).isTrue();
 
         memory.charge(SMALL, 0, 120_000);
         assertThat(memory.isShortFor(SMALL)).isFalse();
-        assertThat(memory.mustGiveUp(SMALL)).isFalse();
-        assertThat(memory.mustGiveUp(LARGE)).isTrue();
+        assertThat(memory.mustEvict(SMALL)).isFalse();
+        assertThat(memory.mustEvict(LARGE)).isTrue();
         assertThat(memory.largest(SMALL).getKey()).isEqualTo(LARGE);
     }
 

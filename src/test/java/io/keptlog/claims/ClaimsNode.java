@@ -16,7 +16,7 @@ import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
-import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.Decided;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions;
@@ -60,7 +60,7 @@ final class ClaimsNode implements AutoCloseable, GroupActions {
     static final int USER = 7;
     static final long LEASE = 30_000;
     static final ConsumerKey GROUP = new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, 0);
-    static final Copy.Place COPIES = new Copy.Place(1, 0, 5);
+    static final DeadLetterCopy.Partition COPIES = new DeadLetterCopy.Partition(1, 0, 5);
     private static final BufferPool POOL = new BufferPool();
 
     final InMemoryCatalog catalog = new InMemoryCatalog();
@@ -83,7 +83,7 @@ final class ClaimsNode implements AutoCloseable, GroupActions {
     private final Random random;
     private SimulatedFiles disk;
     private DataDirectory data;
-    private ClaimKeeper keeper;
+    private ClaimCoordinator coordinator;
     private int boots;
     private long copies;
 
@@ -105,7 +105,7 @@ final class ClaimsNode implements AutoCloseable, GroupActions {
         offsets = new SmallJournals(Thread.ofVirtual().factory(), InstantSource.system())
                 .offsets(data, new InMemoryReports(), 3_600_000);
         offsets.clamp(spec, log.status().firstOffset(), log.status().endOffset());
-        keeper = new ClaimKeeper(environment());
+        coordinator = new ClaimCoordinator(environment());
     }
 
     ClaimEnvironment environment() {
@@ -121,7 +121,7 @@ final class ClaimsNode implements AutoCloseable, GroupActions {
     }
 
     void restart(boolean alsoTheMachine) {
-        keeper.close();
+        coordinator.close();
         offsets.close();
         data.close();
         boots += alsoTheMachine ? 1 : 0;
@@ -171,7 +171,7 @@ final class ClaimsNode implements AutoCloseable, GroupActions {
     }
 
     void tick() {
-        keeper.tick();
+        coordinator.tick();
     }
 
     GroupOptions options() {
@@ -214,7 +214,7 @@ final class ClaimsNode implements AutoCloseable, GroupActions {
     }
 
     <R> R call(ClaimCall<R> call, Deadline deadline) {
-        return keeper.call(log, offsets.claims(spec, 0), 0, call, deadline);
+        return coordinator.call(log, offsets.claims(spec, 0), 0, call, deadline);
     }
 
     Grant claim(int max) {
@@ -271,19 +271,19 @@ final class ClaimsNode implements AutoCloseable, GroupActions {
     }
 
     @Override
-    public List<Optional<Copy>> copyDeadLetters(
+    public List<Optional<DeadLetterCopy>> copyDeadLetters(
             TopicEntry topic, GroupEntry group, PartitionLog source, List<DeadLetter> letters) {
         if (deadLetterTopicFails) {
             throw new KeptlogException(ErrorCode.NO_SPACE, "the disk is full");
         }
         deadLetters.addAll(letters);
         return letters.stream()
-                .map(letter -> Optional.of(new Copy(COPIES, copies++)))
+                .map(letter -> Optional.of(new DeadLetterCopy(COPIES, copies++)))
                 .toList();
     }
 
     @Override
-    public long firstKeptCopy(int streamId, Copy.Place place) {
+    public long firstKeptCopy(int streamId, DeadLetterCopy.Partition place) {
         return firstKeptCopy;
     }
 

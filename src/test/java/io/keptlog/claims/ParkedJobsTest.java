@@ -17,7 +17,7 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Decide.Action;
-import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.Decided;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.JobChoice;
@@ -231,7 +231,7 @@ class ParkedJobsTest {
         assertThat(node.progress().lag()).isOne();
         Grant again = node.claim(9);
         assertThat(again.deliveries()).containsExactly(1);
-        assertThat(again.pastOrNone().copies()).containsEntry(0L, new Copy(ClaimsNode.COPIES, 0));
+        assertThat(again.pastOrNone().copies()).containsEntry(0L, new DeadLetterCopy(ClaimsNode.COPIES, 0));
         assertThat(node.ack(again).storedOffset()).isOne();
         assertThat(node.progress().lost()).isZero();
     }
@@ -315,7 +315,7 @@ class ParkedJobsTest {
         List<ClaimRecord> written = records().replay().records();
         assertThat(written.getFirst().number()).as("a snapshot").isGreaterThan(1);
         assertThat(written.stream().flatMap(record -> ChangeCodec.decode(record.body()).changes().stream()))
-                .noneMatch(Change.OfJobs.class::isInstance);
+                .noneMatch(Change.SinceJobsFormat.class::isInstance);
 
         node.catalog.upgradingFrom(Format.JOBS);
         node.kill();

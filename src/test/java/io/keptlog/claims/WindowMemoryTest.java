@@ -55,12 +55,12 @@ class WindowMemoryTest {
         for (long offset = 0; offset < 2 * PARKED; ) {
             var seen = new ArrayList<Job>();
             for (int i = 0; i < 200; i++, offset++) {
-                long key = Indexer.hash(Long.toString(offset).getBytes(UTF_8));
+                long key = JobFetcher.hash(Long.toString(offset).getBytes(UTF_8));
                 seen.add(machine.intake.describe(offset, key, 100 + random.nextInt(900), NOW.wallMillis(), 0));
             }
             machine.intake.add(seen);
             var call = new ClaimCall.Claim(0, 200, Long.MAX_VALUE, 1_000);
-            Grant claim = machine.claim(machine.pick(machine.wanted(call)).jobs(), call);
+            Grant claim = machine.claim(machine.pick(machine.pickRequest(call)).jobs(), call);
             List<Long> failed = LongStream.of(claim.offsets())
                     .filter(o -> o % 2 == 0)
                     .boxed()
@@ -70,8 +70,8 @@ class WindowMemoryTest {
             machine.changes.take();
         }
         machine.state().claims.forgetOld(Long.MAX_VALUE);
-        machine.state().window.rest();
-        assertThat(machine.state().window.count(Tally.RETRYING)).isEqualTo(PARKED);
+        machine.state().window.packOpenPages();
+        assertThat(machine.state().window.count(JobCategory.RETRYING)).isEqualTo(PARKED);
         return machine;
     }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ownership;
 
-import io.keptlog.claims.ClaimKeeper;
+import io.keptlog.claims.ClaimCoordinator;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.cluster.peer.PeerClient;
 import io.keptlog.cluster.support.ClusterErrors;
@@ -24,7 +24,7 @@ public final class ClusterClaims implements ClaimRouter {
     private final PartitionOwnership ownership;
     private final PartitionRouter router;
     private final PeerClient peers;
-    private volatile @Nullable ClaimKeeper keeper;
+    private volatile @Nullable ClaimCoordinator coordinator;
 
     public ClusterClaims(PartitionOwnership ownership, PartitionRouter router, PeerClient peers) {
         this.ownership = ownership;
@@ -32,9 +32,9 @@ public final class ClusterClaims implements ClaimRouter {
         this.peers = peers;
     }
 
-    /** The keeper needs the cluster's catalog, so it is built after the store. Until then, other brokers are told to try again. */
-    public ClaimRouter servedBy(ClaimKeeper here) {
-        keeper = here;
+    /** The coordinator needs the cluster's catalog, so it is built after the store. Until then, other brokers are told to try again. */
+    public ClaimRouter servedBy(ClaimCoordinator here) {
+        coordinator = here;
         return this;
     }
 
@@ -54,7 +54,7 @@ public final class ClusterClaims implements ClaimRouter {
     }
 
     <R> R callHere(PartitionSpec partition, int groupId, ClaimCall<R> call, Deadline deadline) {
-        ClaimKeeper here = keeper;
+        ClaimCoordinator here = coordinator;
         if (here == null) {
             throw ClusterErrors.notPrimary("This broker is still starting.");
         }

@@ -104,7 +104,7 @@ public sealed interface ClaimCall<R> {
     }
 
     /** Returns the oldest copy in this partition of a dead letter topic that a retried job still needs, or {@link Long#MAX_VALUE}. */
-    record OldestNeededCopy(Copy.Place place) implements ClaimCall<Long> {
+    record OldestNeededCopy(DeadLetterCopy.Partition place) implements ClaimCall<Long> {
         @Override
         public Class<Long> replyType() {
             return Long.class;

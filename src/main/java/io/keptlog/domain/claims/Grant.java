@@ -23,7 +23,7 @@ public record Grant(
      * @param leaseExpired whether the one message of this claim comes alone because a lease on it has run out
      * @param copies by offset, of the messages that were moved as dead letters and then retried
      */
-    public record Past(boolean leaseExpired, Map<Long, Copy> copies) {
+    public record Past(boolean leaseExpired, Map<Long, DeadLetterCopy> copies) {
         public static final Past NONE = new Past(false, Map.of());
     }
 

@@ -25,5 +25,5 @@ public record JobPage(List<Listed> jobs, @Nullable Long nextOffset) {
             @Nullable String reason,
             @Nullable Integer userId,
             boolean moved,
-            @Nullable Copy copy) {}
+            @Nullable DeadLetterCopy copy) {}
 }

@@ -34,7 +34,7 @@ public record Progress(
         @Nullable Long oldestDue) {
 
     /** @param copy null unless it was moved and retried before */
-    public record DeadLetter(long offset, int deliveries, String reason, @Nullable Copy copy) {}
+    public record DeadLetter(long offset, int deliveries, String reason, @Nullable DeadLetterCopy copy) {}
 
     /** @param waiting later messages of the same key, as far as the group has looked ahead */
     public record Blocking(long offset, int waiting) {}

@@ -11,7 +11,7 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
-import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.DeadLetterHeaders;
 import io.keptlog.domain.claims.Progress.DeadLetter;
 import io.keptlog.domain.message.BatchBuilder;
@@ -58,7 +58,7 @@ public final class DeadLetterService implements GroupActions {
     }
 
     @Override
-    public List<Optional<Copy>> copyDeadLetters(
+    public List<Optional<DeadLetterCopy>> copyDeadLetters(
             TopicEntry topic, GroupEntry group, PartitionLog source, List<DeadLetter> letters) {
         TopicEntry target = DeadLetterTopics.require(catalog.state(), topic.streamId(), group);
         var move = new Move(topic, group, source, target);
@@ -82,16 +82,16 @@ public final class DeadLetterService implements GroupActions {
                 .toList();
     }
 
-    private Copy await(Pending pending) {
+    private DeadLetterCopy await(Pending pending) {
         ProduceService.Receipt receipt = produce.await(pending);
-        return new Copy(
-                new Copy.Place(
+        return new DeadLetterCopy(
+                new DeadLetterCopy.Partition(
                         receipt.partition().topicId(), receipt.partition().partitionId(), receipt.incarnation()),
                 receipt.baseOffset());
     }
 
     @Override
-    public long firstKeptCopy(int streamId, Copy.Place place) {
+    public long firstKeptCopy(int streamId, DeadLetterCopy.Partition place) {
         PartitionSpec partition = JobMessages.find(catalog.state(), streamId, place);
         if (partition == null) {
             partition = JobMessages.find(catalog.latest(), streamId, place);
@@ -126,7 +126,7 @@ public final class DeadLetterService implements GroupActions {
         }
 
         void append(DeadLetter letter) {
-            Copy earlier = letter.copy();
+            DeadLetterCopy earlier = letter.copy();
             List<Gap> gaps = new JobMessages(
                             catalog,
                             openLogs,

@@ -4,7 +4,7 @@ package io.keptlog.service.groups;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.TopicEntry;
-import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.DeadLetterHeaders;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.RecordReader;
@@ -25,10 +25,11 @@ public final class JobMessages {
     private final OpenLogs openLogs;
     private final PartitionLog log;
     private final long[] offsets;
-    private final Map<Long, Copy> copies;
+    private final Map<Long, DeadLetterCopy> copies;
 
     /** @param offsets ascending */
-    JobMessages(Catalog catalog, OpenLogs openLogs, PartitionLog log, long[] offsets, Map<Long, Copy> copies) {
+    JobMessages(
+            Catalog catalog, OpenLogs openLogs, PartitionLog log, long[] offsets, Map<Long, DeadLetterCopy> copies) {
         this.catalog = catalog;
         this.openLogs = openLogs;
         this.log = log;
@@ -65,7 +66,7 @@ public final class JobMessages {
     }
 
     private <X extends Exception> boolean visitCopy(int index, Visitor<X> visitor) throws X {
-        Copy copy = copies.get(offsets[index]);
+        DeadLetterCopy copy = copies.get(offsets[index]);
         if (copy == null) {
             return false;
         }
@@ -79,7 +80,7 @@ public final class JobMessages {
     }
 
     /** Null if that partition was deleted or purged. */
-    static @Nullable PartitionSpec find(CatalogState state, int streamId, Copy.Place place) {
+    static @Nullable PartitionSpec find(CatalogState state, int streamId, DeadLetterCopy.Partition place) {
         TopicEntry topic = state.findTopic(streamId, place.topicId());
         if (topic == null || place.partitionId() >= topic.partitions().size()) {
             return null;

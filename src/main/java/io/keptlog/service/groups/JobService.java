@@ -9,7 +9,7 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Decide.Action;
-import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.Decided;
 import io.keptlog.domain.claims.JobChoice;
 import io.keptlog.domain.claims.JobPage;
@@ -105,7 +105,7 @@ public final class JobService {
     }
 
     private Part part(PartitionSpec partition, List<Listed> jobs) {
-        Map<Long, Copy> copies = new HashMap<>();
+        Map<Long, DeadLetterCopy> copies = new HashMap<>();
         Map<Integer, String> users = new HashMap<>();
         for (Listed job : jobs) {
             if (job.copy() != null) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.groups;
 
-import io.keptlog.claims.ClaimKeeper;
+import io.keptlog.claims.ClaimCoordinator;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
@@ -16,18 +16,19 @@ import java.util.function.BiFunction;
 public final class LocalClaims implements ClaimRouter {
     private final OpenLogs logs;
     private final BiFunction<PartitionSpec, Integer, ClaimLog> records;
-    private final ClaimKeeper keeper;
+    private final ClaimCoordinator coordinator;
 
     /** @param records of a partition and a group's id */
-    public LocalClaims(OpenLogs logs, BiFunction<PartitionSpec, Integer, ClaimLog> records, ClaimKeeper keeper) {
+    public LocalClaims(
+            OpenLogs logs, BiFunction<PartitionSpec, Integer, ClaimLog> records, ClaimCoordinator coordinator) {
         this.logs = logs;
         this.records = records;
-        this.keeper = keeper;
+        this.coordinator = coordinator;
     }
 
     @Override
     public <R> R call(PartitionSpec partition, int groupId, ClaimCall<R> call, Deadline deadline) {
         PartitionLog log = logs.require(partition, deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED);
-        return keeper.call(log, records.apply(partition, groupId), groupId, call, deadline);
+        return coordinator.call(log, records.apply(partition, groupId), groupId, call, deadline);
     }
 }

@@ -9,7 +9,7 @@ import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.ClaimCall;
-import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.GroupOptions.DeadLetterTopic;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.Format;
@@ -39,7 +39,7 @@ public final class RetriedCopies {
             return oldest;
         }
         var call = new ClaimCall.OldestNeededCopy(
-                new Copy.Place(ref.topicId(), ref.partitionId(), partition.incarnation()));
+                new DeadLetterCopy.Partition(ref.topicId(), ref.partitionId(), partition.incarnation()));
         for (TopicEntry topic : stream.topics().values()) {
             for (GroupEntry group : topic.groups().values()) {
                 DeadLetterTopic target = group.options().deadLetterTopic();

@@ -5,8 +5,8 @@ import static io.keptlog.service.ServiceFixture.id;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.keptlog.claims.ClaimCoordinator;
 import io.keptlog.claims.ClaimEnvironment;
-import io.keptlog.claims.ClaimKeeper;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.claims.Now;
 import io.keptlog.domain.Deadline;
@@ -47,7 +47,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** How claims choose their partition and wait. The rules within a partition are in {@code ClaimKeeperTest}. */
+/** How claims choose their partition and wait. The rules within a partition are in {@code ClaimCoordinatorTest}. */
 class ClaimServiceTest {
     private static final GroupName GROUP = new GroupName(id(0), id(0), id(0));
     private static final Duration LONG = Duration.ofMinutes(2);
@@ -70,7 +70,7 @@ class ClaimServiceTest {
                 fixture.clock);
         offsets = new SmallJournals(Thread.ofVirtual().factory(), fixture.clock)
                 .offsets(data, new InMemoryReports(), 1_000);
-        var keeper = new ClaimKeeper(new ClaimEnvironment(
+        var coordinator = new ClaimCoordinator(new ClaimEnvironment(
                 fixture.catalogStore,
                 new DurabilityStrategies(new ReplicatedStrategy(), new PersistedStrategy()),
                 () -> null,
@@ -79,7 +79,7 @@ class ClaimServiceTest {
                 "boot",
                 1 << 30,
                 LONG));
-        var local = new LocalClaims(fixture.openLogs, offsets::claims, keeper);
+        var local = new LocalClaims(fixture.openLogs, offsets::claims, coordinator);
         var router = new ClaimRouter() {
             @Override
             public <R> R call(PartitionSpec partition, int groupId, ClaimCall<R> call, Deadline deadline) {

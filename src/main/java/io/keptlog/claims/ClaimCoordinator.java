@@ -20,8 +20,8 @@ import org.slf4j.LoggerFactory;
  * The claims of all groups in the partitions that this server writes. A group's state is replayed at its first call, and leaves memory when the group is
  * idle. Thread-safe.
  */
-public final class ClaimKeeper implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(ClaimKeeper.class);
+public final class ClaimCoordinator implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ClaimCoordinator.class);
     private static final Duration TICK = Duration.ofMillis(500);
     private static final Duration CLOSE_MAX = Duration.ofSeconds(1);
 
@@ -34,7 +34,7 @@ public final class ClaimKeeper implements AutoCloseable {
     private final PeriodicTask ticks = new PeriodicTask("claims", TICK, this::tickInBackground);
     private volatile boolean closed;
 
-    public ClaimKeeper(ClaimEnvironment environment) {
+    public ClaimCoordinator(ClaimEnvironment environment) {
         this.environment = environment;
         this.memory = new ClaimMemory(environment.memoryBytes());
     }
@@ -63,10 +63,10 @@ public final class ClaimKeeper implements AutoCloseable {
                 if (claims != null) {
                     return claims.call(call, deadline);
                 }
-            } catch (PartitionClaims.Retired e) {
+            } catch (PartitionClaims.Unloaded e) {
                 groups.remove(key, claims);
             } catch (KeptlogException e) {
-                if (claims != null && claims.isRetired()) {
+                if (claims != null && claims.isUnloaded()) {
                     groups.remove(key, claims);
                 }
                 throw e;
@@ -84,8 +84,8 @@ public final class ClaimKeeper implements AutoCloseable {
         if (old == null) {
             return groups.putIfAbsent(key, fresh) == null ? fresh : null;
         }
-        old.retire(false, deadline);
-        return old.isRetired() && groups.replace(key, old, fresh) ? fresh : null;
+        old.unload(false, deadline);
+        return old.isUnloaded() && groups.replace(key, old, fresh) ? fresh : null;
     }
 
     /** Each on its own thread, so that a dead letter topic that is slow holds up no other group. */
@@ -103,7 +103,7 @@ public final class ClaimKeeper implements AutoCloseable {
         });
     }
 
-    /** One round of the background work on the caller's thread, for a keeper that was not started. */
+    /** One round of the background work on the caller's thread, for a coordinator that was not started. */
     public void tick() {
         groups.forEach(this::tick);
     }
@@ -111,11 +111,11 @@ public final class ClaimKeeper implements AutoCloseable {
     private void tick(Key key, PartitionClaims claims) {
         try {
             claims.tick();
-        } catch (KeptlogException | PartitionClaims.Retired e) {
+        } catch (KeptlogException | PartitionClaims.Unloaded e) {
             // The partition has moved or cannot be written. The next call finds out again, and tells its client.
             LOG.debug("Background work of a group failed: group={}: {}", key.groupId, e.getMessage());
         }
-        if (claims.isRetired()) {
+        if (claims.isUnloaded()) {
             groups.remove(key, claims);
         }
     }
@@ -128,7 +128,7 @@ public final class ClaimKeeper implements AutoCloseable {
         var deadline = Deadline.in(CLOSE_MAX);
         for (PartitionClaims claims : groups.values()) {
             try {
-                claims.retire(environment.bootId() != null, deadline);
+                claims.unload(environment.bootId() != null, deadline);
             } catch (KeptlogException e) {
                 LOG.warn("A group could not put its clean stop on record: {}", e.reason());
             }

@@ -5,29 +5,29 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** Applies a group's changes to its state at once, and keeps them until they are stored. Not thread-safe. */
-final class Changes {
+final class PendingChanges {
     private static final int CHANGE_BYTES = 64;
     private static final int DERIVED_MAX_BYTES = 256 << 10;
 
     private final ClaimState state;
-    private final boolean storesJobs;
+    private final boolean jobsFormat;
     private final List<Change> kept = new ArrayList<>();
     private long derivedBytes;
     private boolean decided;
 
-    /** @param storesJobs whether {@link io.keptlog.storage.Format#JOBS} is in use */
-    Changes(ClaimState state, boolean storesJobs) {
+    /** @param jobsFormat whether {@link io.keptlog.storage.Format#JOBS} is in use */
+    PendingChanges(ClaimState state, boolean jobsFormat) {
         this.state = state;
-        this.storesJobs = storesJobs;
+        this.jobsFormat = jobsFormat;
     }
 
-    boolean storesJobs() {
-        return storesJobs;
+    boolean jobsFormat() {
+        return jobsFormat;
     }
 
     void make(Change change, Now now) {
         state.apply(change, now);
-        if (storesJobs || !(change instanceof Change.OfJobs)) {
+        if (jobsFormat || !(change instanceof Change.SinceJobsFormat)) {
             kept.add(change);
             if (change instanceof Change.Derived) {
                 derivedBytes += CHANGE_BYTES + (change instanceof Change.Read read ? read.jobs().length : 0);

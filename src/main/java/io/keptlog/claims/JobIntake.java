@@ -2,7 +2,7 @@
 package io.keptlog.claims;
 
 import io.keptlog.claims.Change.Counts;
-import io.keptlog.domain.claims.Copy;
+import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.message.Slice.Gap;
 import java.util.ArrayList;
@@ -13,13 +13,13 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** How messages of the log become jobs of a {@link ClaimMachine}, how many may, and what happens to those that the log has lost. Not thread-safe. */
-final class Intake {
+final class JobIntake {
     /** Unfinished jobs that a group keeps in one partition. At this limit, new messages wait and the others go on. */
     static final int JOBS_MAX = 20_000_000;
     /** A group can always have this many, however short the memory is, besides its moved dead letters. */
     static final int JOBS_MIN = 128;
     /** For brokers of an earlier release, which keep an object for each; and where no later job can overtake. */
-    static final int SHORT_WINDOW = 100_000;
+    static final int JOBS_MAX_SMALL = 100_000;
 
     private static final int GAPS_MAX = 100;
     private static final int AT_ONCE_MAX = 10_000;
@@ -28,7 +28,7 @@ final class Intake {
 
     private final ClaimState state;
     private final Window window;
-    private final Changes changes;
+    private final PendingChanges changes;
     private final List<Gap> gaps = new ArrayList<>();
     private GroupOptions options;
     private Now now;
@@ -36,7 +36,7 @@ final class Intake {
     /** The Unix time at which the group's delay ends for the newest message that was read. Later messages are not due before it. */
     private long delayedUntilMillis;
 
-    Intake(ClaimState state, Changes changes, GroupOptions options, Now now) {
+    JobIntake(ClaimState state, PendingChanges changes, GroupOptions options, Now now) {
         this.state = state;
         this.window = state.window;
         this.changes = changes;
@@ -60,8 +60,8 @@ final class Intake {
 
     /** The offset at which the log must be read next. */
     long nextOffset() {
-        Job unread = window.count(Tally.UNREAD) == 0 ? null : window.next(Tally.UNREAD, 0);
-        return unread == null ? window.end() : unread.offset;
+        Job unread = window.count(JobCategory.UNREAD) == 0 ? null : window.next(JobCategory.UNREAD, 0);
+        return unread == null ? window.endOffset() : unread.offset;
     }
 
     /** Whether the group's delay has not passed for any message that is not read yet. */
@@ -84,17 +84,17 @@ final class Intake {
     @Nullable
     Limit limit() {
         int read = readJobs();
-        if (read >= JOBS_MAX || window.end() - window.floor() >= KeyIndex.SPAN_MAX / 2) {
+        if (read >= JOBS_MAX || window.endOffset() - window.startOffset() >= KeyIndex.SPAN_MAX / 2) {
             return Limit.JOBS;
         }
-        if (!changes.storesJobs() && read >= SHORT_WINDOW) {
+        if (!changes.jobsFormat() && read >= JOBS_MAX_SMALL) {
             return Limit.UPGRADE;
         }
-        return memoryShort && read - window.count(Tally.MOVED) >= JOBS_MIN ? Limit.MEMORY : null;
+        return memoryShort && read - window.count(JobCategory.MOVED) >= JOBS_MIN ? Limit.MEMORY : null;
     }
 
     private int readJobs() {
-        return window.count(Tally.ALL) - window.count(Tally.UNREAD);
+        return window.count(JobCategory.ALL) - window.count(JobCategory.UNREAD);
     }
 
     /** How many more messages may be read at once. */
@@ -102,20 +102,22 @@ final class Intake {
         if (limit() != null) {
             return 0;
         }
-        return (memoryShort ? JOBS_MIN + window.count(Tally.MOVED) : changes.storesJobs() ? JOBS_MAX : SHORT_WINDOW)
+        return (memoryShort
+                        ? JOBS_MIN + window.count(JobCategory.MOVED)
+                        : changes.jobsFormat() ? JOBS_MAX : JOBS_MAX_SMALL)
                 - readJobs();
     }
 
     /** Whether reading on can find something to claim. */
-    boolean laterJobsCanCome() {
+    boolean readingCanHelp() {
         return !restIsDelayed()
                 && (options.order() != GroupOptions.Order.PARTITION
-                        || window.count(Tally.DUE) - window.count(Tally.UNREAD) < SHORT_WINDOW);
+                        || window.count(JobCategory.DUE) - window.count(JobCategory.UNREAD) < JOBS_MAX_SMALL);
     }
 
     /** The jobs that were read and only wait for workers. */
     long backlog() {
-        return (long) window.count(Tally.READY) + window.count(Tally.BEHIND) - window.held();
+        return (long) window.count(JobCategory.READY) + window.count(JobCategory.BEHIND_KEY) - window.held();
     }
 
     /**
@@ -126,7 +128,7 @@ final class Intake {
      */
     @Nullable
     Job describe(long offset, long keyHash, int payloadBytes, long appendMillis, long deliverAtMillis) {
-        if (offset < window.end()) {
+        if (offset < window.endOffset()) {
             Job known = window.get(offset);
             if (known == null || known.read) {
                 return null;
@@ -165,14 +167,14 @@ final class Intake {
      * @return how many of them the group had not finished
      */
     long missing(Gap gap) {
-        long lost = Math.max(0, gap.toOffset() - Math.max(gap.fromOffset(), window.end()));
+        long lost = Math.max(0, gap.toOffset() - Math.max(gap.fromOffset(), window.endOffset()));
         // A dead letter that was moved does not need its original.
         var bounds = LongStream.builder();
         var unread = new ArrayList<Job>();
         long from = gap.fromOffset();
-        for (Job job = window.next(Tally.ALL, from);
+        for (Job job = window.next(JobCategory.ALL, from);
                 job != null && job.offset < gap.toOffset();
-                job = window.next(Tally.ALL, job.offset + 1)) {
+                job = window.next(JobCategory.ALL, job.offset + 1)) {
             if (job.copy == null) {
                 lost++;
             } else {
@@ -193,26 +195,26 @@ final class Intake {
             bounds.add(from).add(gap.toOffset());
         }
         if (lost > 0) {
-            lose(new OffsetRuns(bounds.build().toArray()), lost);
+            lose(new OffsetRanges(bounds.build().toArray()), lost);
             report(gap);
         }
         return lost;
     }
 
-    private void lose(OffsetRuns offsets, long count) {
+    private void lose(OffsetRanges offsets, long count) {
         changes.make(new Change.Finished(offsets), now);
         Counts counts = state.counts();
-        changes.make(new Counts(counts.deadLetters(), counts.deadInARow(), counts.lost() + count), now);
+        changes.make(new Counts(counts.deadLetters(), counts.consecutiveDead(), counts.lost() + count), now);
     }
 
     /** Some of the jobs before the end of the gap that wait for a claim, as gaps of their own. Those that a worker has are left to it. */
     List<Gap> waitingBefore(Gap gap) {
-        OffsetRuns gone = OffsetRuns.of(window.all(Tally.IN_PLACE, 0)
+        OffsetRanges gone = OffsetRanges.of(window.all(JobCategory.IN_PARTITION, 0)
                 .takeWhile(job -> job.offset < gap.toOffset())
                 .filter(job -> job.phase != Phase.RUNNING && job.phase != Phase.DEAD)
                 .limit(AT_ONCE_MAX));
-        return IntStream.range(0, gone.runs())
-                .mapToObj(run -> new Gap(gone.from(run), gone.to(run), gap.reason()))
+        return IntStream.range(0, gone.ranges())
+                .mapToObj(range -> new Gap(gone.from(range), gone.to(range), gap.reason()))
                 .toList();
     }
 
@@ -222,17 +224,17 @@ final class Intake {
      * @param firstOriginal the first offset of the group's own partition
      * @return how many jobs were lost; more may follow unless it is 0
      */
-    int copiesMissing(Copy.Place place, long firstKept, long firstOriginal) {
+    int copiesMissing(DeadLetterCopy.Partition place, long firstKept, long firstOriginal) {
         List<Job> gone = Stream.concat(
-                        window.all(Tally.MOVED, 0),
-                        window.all(Tally.REVIVED, 0)
+                        window.all(JobCategory.MOVED, 0),
+                        window.all(JobCategory.REDRIVEN, 0)
                                 .takeWhile(job -> job.offset < firstOriginal)
                                 .filter(job -> job.phase != Phase.RUNNING))
                 .filter(job -> job.copy != null && job.copy.place().equals(place) && job.copy.offset() < firstKept)
                 .limit(AT_ONCE_MAX)
                 .toList();
         if (!gone.isEmpty()) {
-            lose(OffsetRuns.of(gone.stream()), gone.size());
+            lose(OffsetRanges.of(gone.stream()), gone.size());
         }
         return gone.size();
     }
@@ -255,15 +257,20 @@ final class Intake {
     /** The jobs that could be read again: about those that nobody has touched. */
     int rereadable() {
         return readJobs()
-                - Stream.of(Tally.RUNNING, Tally.RETRYING, Tally.BLOCKED, Tally.MOVED, Tally.REVIVED)
+                - Stream.of(
+                                JobCategory.RUNNING,
+                                JobCategory.RETRYING,
+                                JobCategory.BLOCKED,
+                                JobCategory.MOVED,
+                                JobCategory.REDRIVEN)
                         .mapToInt(window::count)
                         .sum();
     }
 
     /** Forgets what the log has said of the newest quarter of the untouched jobs, if there are any. They are read again when there is room. */
-    boolean giveUpNewest() {
-        Job first = window.all(Tally.ALL, 0)
-                .filter(job -> job.read && job.claim == 0)
+    boolean evictNewest() {
+        Job first = window.all(JobCategory.ALL, 0)
+                .filter(job -> job.read && job.mark == 0)
                 .skip(Math.max(JOBS_MIN, rereadable() / 4 * 3))
                 .findFirst()
                 .orElse(null);
@@ -276,7 +283,7 @@ final class Intake {
 
     /** Whether most jobs are moved dead letters, which nobody is obliged to retry or skip. */
     boolean isMostlyMoved() {
-        return window.count(Tally.MOVED) > Math.max(JOBS_MIN, readJobs() / 2);
+        return window.count(JobCategory.MOVED) > Math.max(JOBS_MIN, readJobs() / 2);
     }
 
     boolean isMemoryShort() {
@@ -285,10 +292,10 @@ final class Intake {
 
     /** @return how many of the oldest were forgotten; their copies stay */
     int forgetOldestMoved() {
-        List<Job> oldest = window.all(Tally.MOVED, 0)
-                .limit(Math.clamp(window.count(Tally.MOVED) / 4, 1, 10 * AT_ONCE_MAX))
+        List<Job> oldest = window.all(JobCategory.MOVED, 0)
+                .limit(Math.clamp(window.count(JobCategory.MOVED) / 4, 1, 10 * AT_ONCE_MAX))
                 .toList();
-        changes.make(new Change.Finished(OffsetRuns.of(oldest.stream())), now);
+        changes.make(new Change.Finished(OffsetRanges.of(oldest.stream())), now);
         return oldest.size();
     }
 }

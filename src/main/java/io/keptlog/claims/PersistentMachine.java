@@ -21,14 +21,14 @@ import org.slf4j.LoggerFactory;
  * A {@link ClaimMachine} with the records that it was replayed from and that it appends to. After a {@link #store} that did not succeed, the machine is
  * ahead of its records and must be given up. Not thread-safe.
  */
-final class StoredMachine {
-    private static final Logger LOG = LoggerFactory.getLogger(StoredMachine.class);
+final class PersistentMachine {
+    private static final Logger LOG = LoggerFactory.getLogger(PersistentMachine.class);
     /** A snapshot follows when the records since the last one are larger than this, and than a part of that snapshot. */
     private static final int SNAPSHOT_AFTER_BYTES = 64 << 10;
     /** Beyond this size, that part is a quarter. Up to it, it is the whole. */
     private static final int SMALL_SNAPSHOT_BYTES = 1 << 20;
     /** Or when a replay would take about a second for unpacking and packing pages. */
-    private static final int SNAPSHOT_AFTER_PACKINGS = 30_000;
+    private static final int SNAPSHOT_AFTER_PACKS = 30_000;
 
     private static final long AFTER_FAILED_SNAPSHOT_MILLIS = 5_000;
     private static final int SNAPSHOT_PART_BYTES = 256 << 10;
@@ -44,17 +44,17 @@ final class StoredMachine {
     private long writtenEnd;
     private long guardEnd;
     /** Whether the records are one snapshot without claims, which another could not improve on. */
-    private boolean shrunk;
+    private boolean compacted;
 
-    private boolean snapshotOwed;
+    private boolean snapshotRequested;
     private long snapshotNotBeforeMillis;
 
-    /** @param storesJobs as for {@link ClaimMachine}, like the boot id */
-    StoredMachine(
+    /** @param jobsFormat as for {@link ClaimMachine}, like the boot id */
+    PersistentMachine(
             ClaimLog records,
             PartitionLog log,
             GroupOptions options,
-            boolean storesJobs,
+            boolean jobsFormat,
             @Nullable String bootId,
             RandomGenerator random,
             Now now) {
@@ -71,11 +71,11 @@ final class StoredMachine {
                     "The records of a group are incomplete, so all messages after its stored offset come again: partition={}",
                     log.spec().ref());
             state = new ClaimState(options.order(), found.getLast().offset() + 1);
-            snapshotOwed = true;
+            snapshotRequested = true;
         } else {
             state = ClaimState.replay(found, options.order(), now);
         }
-        machine = new ClaimMachine(state, options, storesJobs, bootId, random, now);
+        machine = new ClaimMachine(state, options, jobsFormat, bootId, random, now);
         if (!found.isEmpty()) {
             ClaimRecord last = found.getLast();
             keepFrom = last.keepFrom();
@@ -83,7 +83,7 @@ final class StoredMachine {
                     .takeWhile(record -> JobCodec.isPage(record.body()))
                     .toList());
             bytesSinceSnapshot = bytes(found) - snapshotBytes;
-            shrunk = state.claims.isEmpty()
+            compacted = state.claims.isEmpty()
                     && (found.size() == 1 || found.get(found.size() - 2).keepFrom() != keepFrom);
             long endBefore = found.get(Math.max(0, found.size() - 2)).end();
             if (last.end() < endBefore) {
@@ -129,7 +129,7 @@ final class StoredMachine {
      */
     boolean store(boolean alsoTheStart, Now now, Deadline deadline) {
         boolean needed = machine.changes.mustBeStored()
-                || (alsoTheStart && machine.state().window.floor() - 1 != position.offset());
+                || (alsoTheStart && machine.state().window.startOffset() - 1 != position.offset());
         return !needed || append(machine.changes.take(), now, deadline);
     }
 
@@ -146,20 +146,20 @@ final class StoredMachine {
     }
 
     /** The next step ends with a snapshot, to free the memory of the last one. */
-    void oweSnapshot() {
-        snapshotOwed = true;
+    void requestSnapshot() {
+        snapshotRequested = true;
     }
 
     boolean needsSnapshot(Now now, boolean shortOfMemory) {
-        snapshotOwed |= machine.takePausesShifted();
+        snapshotRequested |= machine.takeTimersShifted();
         Window window = machine.state().window;
         long allowedBytes = Math.max(Math.min(snapshotBytes, SMALL_SNAPSHOT_BYTES), snapshotBytes / 4);
         // A page that has changed is in memory twice: as it is, and as the last snapshot has it.
         boolean wasteful = shortOfMemory
                 && bytesSinceSnapshot + window.packedBytes() > Math.max(SNAPSHOT_AFTER_BYTES, snapshotBytes / 8);
-        boolean ofJobs = machine.changes.storesJobs() && (wasteful || window.packings() > SNAPSHOT_AFTER_PACKINGS);
+        boolean ofJobs = machine.changes.jobsFormat() && (wasteful || window.packCount() > SNAPSHOT_AFTER_PACKS);
         return now.millis() >= snapshotNotBeforeMillis
-                && (snapshotOwed || ofJobs || bytesSinceSnapshot > Math.max(SNAPSHOT_AFTER_BYTES, allowedBytes));
+                && (snapshotRequested || ofJobs || bytesSinceSnapshot > Math.max(SNAPSHOT_AFTER_BYTES, allowedBytes));
     }
 
     /** Stores the changes that wait for another, as a snapshot needs it. Returns false, and fails, like {@link #store}. */
@@ -176,12 +176,12 @@ final class StoredMachine {
         snapshotNotBeforeMillis = now.millis() + AFTER_FAILED_SNAPSHOT_MILLIS;
         ClaimState state = machine.state();
         var bodies = new ArrayList<byte[]>();
-        if (machine.changes.storesJobs()) {
+        if (machine.changes.jobsFormat()) {
             bodies.addAll(state.window.packAll());
         }
         bodies.addAll(ChangeCodec.encode(
                 now.wallMillis(),
-                machine.changes.storesJobs()
+                machine.changes.jobsFormat()
                         ? state.snapshotBesidesPages()
                         : state.snapshotOfEarlierFormat(now.wallMillis()),
                 SNAPSHOT_PART_BYTES));
@@ -198,13 +198,13 @@ final class StoredMachine {
         }
         snapshotBytes = bytes(all);
         bytesSinceSnapshot = 0;
-        snapshotOwed = false;
+        snapshotRequested = false;
         snapshotNotBeforeMillis = 0;
     }
 
-    /** For an idle group. Writes nothing if it has written nothing since it was last shrunk. */
-    void shrink(Now now, Deadline deadline) {
-        if (!shrunk && position.number() > 0 && machine.state().claims.isEmpty() && flush(now, deadline)) {
+    /** For an idle group. Writes nothing if it has written nothing since it was last compacted. */
+    void compact(Now now, Deadline deadline) {
+        if (!compacted && position.number() > 0 && machine.state().claims.isEmpty() && flush(now, deadline)) {
             snapshot(now, deadline);
         }
     }
@@ -217,8 +217,8 @@ final class StoredMachine {
             batch.add(new ClaimRecord(
                     position.number() + 1 + batch.size(),
                     last ? lastKeepsFrom : keepFrom,
-                    state.window.floor() - 1,
-                    state.window.end(),
+                    state.window.startOffset() - 1,
+                    state.window.endOffset(),
                     body));
         }
         return batch;
@@ -231,7 +231,7 @@ final class StoredMachine {
             position = new Position(last.number(), last.offset());
             keepFrom = last.keepFrom();
             writtenEnd = end.getAsLong();
-            shrunk = false;
+            compacted = false;
         }
         return end.isPresent();
     }

@@ -19,8 +19,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Reads a partition's log for a {@link ClaimMachine}, only as far ahead as a call needs it. */
-final class Indexer {
-    private static final Logger LOG = LoggerFactory.getLogger(Indexer.class);
+final class JobFetcher {
+    private static final Logger LOG = LoggerFactory.getLogger(JobFetcher.class);
     private static final HashFunction KEY_HASH = Hashing.farmHashFingerprint64();
     private static final int STEP_MESSAGES = 512;
     private static final long STEP_BYTES = 1 << 20;
@@ -35,7 +35,7 @@ final class Indexer {
     private final PartitionLog log;
     private final int groupId;
 
-    Indexer(PartitionLog log, int groupId) {
+    JobFetcher(PartitionLog log, int groupId) {
         this.log = log;
         this.groupId = groupId;
     }
@@ -48,16 +48,16 @@ final class Indexer {
 
     /** The jobs for one claim. Reads on until it is full, or the log or the room is at its end. Null if it has found none yet, and must be called again. */
     @Nullable
-    List<Job> pick(ClaimMachine machine, Window.Wanted wanted) {
+    List<Job> pick(ClaimMachine machine, Window.PickRequest wanted) {
         var turn = Deadline.inMillis(CALL_MAX_MILLIS);
-        Window.Pick pick = pickKept(machine, wanted);
+        Window.Pick pick = pickUndeleted(machine, wanted);
         for (int steps = 0; !pick.full() && (pick.jobs().isEmpty() || steps < STEPS_TO_FILL_MAX); steps++) {
             if (pick.jobs().isEmpty() && steps > 0 && (steps >= CALL_STEPS_MAX || turn.passed())) {
                 return null;
             }
             try {
                 // Each step is followed by a new pick, so a large claim takes large steps.
-                if (!machine.intake.laterJobsCanCome()
+                if (!machine.intake.readingCanHelp()
                         || !step(machine, withinRoom(machine, Math.max(STEP_MESSAGES, wanted.maxMessages())))) {
                     break;
                 }
@@ -68,7 +68,7 @@ final class Indexer {
                 // The claim that needs the unreadable messages gets the error.
                 break;
             }
-            pick = pickKept(machine, wanted);
+            pick = pickUndeleted(machine, wanted);
         }
         return pick.jobs();
     }
@@ -85,7 +85,7 @@ final class Indexer {
     }
 
     /** Passes the messages that were deleted after they had entered the window. */
-    private Window.Pick pickKept(ClaimMachine machine, Window.Wanted wanted) {
+    private Window.Pick pickUndeleted(ClaimMachine machine, Window.PickRequest wanted) {
         Window.Pick pick = machine.pick(wanted);
         for (Job deleted = firstDeleted(pick); deleted != null; deleted = firstDeleted(pick)) {
             List<Slice.Gap> gone;

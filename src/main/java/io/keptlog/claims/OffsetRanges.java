@@ -7,22 +7,22 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /** An immutable set of offsets, kept as runs of consecutive ones. */
-final class OffsetRuns {
-    static final OffsetRuns NONE = new OffsetRuns(new long[0]);
+final class OffsetRanges {
+    static final OffsetRanges NONE = new OffsetRanges(new long[0]);
 
     /** First offset and exclusive end of each run, ascending. */
     private final long[] bounds;
 
-    OffsetRuns(long[] bounds) {
+    OffsetRanges(long[] bounds) {
         this.bounds = bounds;
     }
 
-    static OffsetRuns range(long from, long to) {
-        return from < to ? new OffsetRuns(new long[] {from, to}) : NONE;
+    static OffsetRanges range(long from, long to) {
+        return from < to ? new OffsetRanges(new long[] {from, to}) : NONE;
     }
 
     /** @param offsets in any order; may repeat */
-    static OffsetRuns of(long... offsets) {
+    static OffsetRanges of(long... offsets) {
         long[] sorted = offsets.clone();
         Arrays.sort(sorted);
         var bounds = new long[2 * sorted.length];
@@ -34,23 +34,23 @@ final class OffsetRuns {
             }
             bounds[used - 1] = offset + 1;
         }
-        return new OffsetRuns(Arrays.copyOf(bounds, used));
+        return new OffsetRanges(Arrays.copyOf(bounds, used));
     }
 
-    static OffsetRuns of(Stream<Job> jobs) {
+    static OffsetRanges of(Stream<Job> jobs) {
         return of(jobs.mapToLong(job -> job.offset).toArray());
     }
 
-    int runs() {
+    int ranges() {
         return bounds.length / 2;
     }
 
-    long from(int run) {
-        return bounds[2 * run];
+    long from(int range) {
+        return bounds[2 * range];
     }
 
-    long to(int run) {
-        return bounds[2 * run + 1];
+    long to(int range) {
+        return bounds[2 * range + 1];
     }
 
     boolean isEmpty() {
@@ -70,24 +70,24 @@ final class OffsetRuns {
     /** Ascending. Only for the sets of a claim or a window: a gap may have billions of offsets. */
     long[] toArray() {
         int count = 0;
-        for (int run = 0; run < runs(); run++) {
-            count += Math.toIntExact(to(run) - from(run));
+        for (int range = 0; range < ranges(); range++) {
+            count += Math.toIntExact(to(range) - from(range));
         }
         var offsets = new long[count];
         int at = 0;
-        for (int run = 0; run < runs(); run++) {
-            for (long offset = from(run); offset < to(run); offset++) {
+        for (int range = 0; range < ranges(); range++) {
+            for (long offset = from(range); offset < to(range); offset++) {
                 offsets[at++] = offset;
             }
         }
         return offsets;
     }
 
-    OffsetRuns filter(LongPredicate keep) {
+    OffsetRanges filter(LongPredicate keep) {
         return of(Arrays.stream(toArray()).filter(keep).toArray());
     }
 
-    OffsetRuns plus(OffsetRuns other) {
+    OffsetRanges plus(OffsetRanges other) {
         return of(LongStream.concat(Arrays.stream(toArray()), Arrays.stream(other.toArray()))
                 .toArray());
     }

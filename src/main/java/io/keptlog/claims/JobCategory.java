@@ -4,15 +4,15 @@ package io.keptlog.claims;
 import java.util.List;
 
 /** The kinds of jobs that {@link JobPages} counts and finds without unpacking the pages that have none. A job can be of several. */
-enum Tally {
+enum JobCategory {
     ALL,
     /** Holds back the group's stored offset. */
-    IN_PLACE,
+    IN_PARTITION,
     UNREAD,
     /** Can be claimed now. */
     READY,
     /** Was never delivered, and waits behind another job of its key. */
-    BEHIND,
+    BEHIND_KEY,
     /** In its partition, and not scheduled. */
     DUE,
     RUNNING,
@@ -24,9 +24,9 @@ enum Tally {
     BLOCKED,
     MOVED,
     /** Was moved, and then retried. */
-    REVIVED;
+    REDRIVEN;
 
-    static final List<Tally> VALUES = List.of(values());
+    static final List<JobCategory> VALUES = List.of(values());
 
     @SuppressWarnings("EnumOrdinal")
     int index() {
@@ -41,18 +41,18 @@ enum Tally {
     static int of(Job job) {
         int bits = ALL.bit() | (job.read ? 0 : UNREAD.bit()) | (job.isRetrying() ? RETRYING.bit() : 0);
         if (job.copy == null) {
-            bits |= IN_PLACE.bit() | (job.phase == Phase.SCHEDULED ? 0 : DUE.bit());
+            bits |= IN_PARTITION.bit() | (job.phase == Phase.SCHEDULED ? 0 : DUE.bit());
         } else if (job.phase != Phase.MOVED) {
-            bits |= REVIVED.bit();
+            bits |= REDRIVEN.bit();
         }
         return bits
                 | switch (job.phase) {
                     case WAITING -> !job.read
                             ? 0
-                            : job.before == Job.NONE ? READY.bit() : job.deliveries == 0 ? BEHIND.bit() : 0;
+                            : job.before == Job.NONE ? READY.bit() : job.deliveries == 0 ? BEHIND_KEY.bit() : 0;
                     case RUNNING -> RUNNING.bit();
                     case DEAD -> DEAD.bit() | BLOCKED.bit();
-                    case PAUSED -> 0;
+                    case BACKOFF -> 0;
                     case SCHEDULED -> SCHEDULED.bit();
                     case MOVED -> DEAD.bit() | MOVED.bit();
                 };

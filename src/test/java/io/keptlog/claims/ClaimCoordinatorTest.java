@@ -33,7 +33,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /** The rules of claims, at the door of their room. */
-class ClaimKeeperTest {
+class ClaimCoordinatorTest {
     private ClaimsNode node;
 
     private void given(Object... options) {
@@ -450,7 +450,7 @@ class ClaimKeeperTest {
     void untilAllBrokersAreUpgradedTheWindowIsShortAndRetriesGoOn() {
         given();
         node.catalog.upgradingFrom(Format.EVENTS);
-        IntStream.range(0, 100).forEach(i -> produce(Intake.SHORT_WINDOW / 100, "hot"));
+        IntStream.range(0, 100).forEach(i -> produce(JobIntake.JOBS_MAX_SMALL / 100, "hot"));
         node.produce("cold");
         Grant first = node.claim(1);
         assertThat(node.claim(1).isEmpty()).isTrue();
