@@ -63,7 +63,7 @@ public final class ClaimCoordinator implements AutoCloseable {
                 if (claims != null) {
                     return claims.call(call, deadline);
                 }
-            } catch (PartitionClaims.Unloaded e) {
+            } catch (StepExecutor.Unloaded e) {
                 groups.remove(key, claims);
             } catch (KeptlogException e) {
                 if (claims != null && claims.isUnloaded()) {
@@ -111,7 +111,7 @@ public final class ClaimCoordinator implements AutoCloseable {
     private void tick(Key key, PartitionClaims claims) {
         try {
             claims.tick();
-        } catch (KeptlogException | PartitionClaims.Unloaded e) {
+        } catch (KeptlogException | StepExecutor.Unloaded e) {
             // The partition has moved or cannot be written. The next call finds out again, and tells its client.
             LOG.debug("Background work of a group failed: group={}: {}", key.groupId, e.getMessage());
         }

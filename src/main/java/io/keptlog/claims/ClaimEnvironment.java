@@ -25,4 +25,9 @@ public record ClaimEnvironment(
         Supplier<RandomGenerator> random,
         @Nullable String bootId,
         long memoryBytes,
-        Duration writeTimeout) {}
+        Duration writeTimeout) {
+    /** On the monotonic clock. */
+    long nowMillis() {
+        return clock.get().millis();
+    }
+}

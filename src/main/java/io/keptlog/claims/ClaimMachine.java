@@ -1,33 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import static io.keptlog.claims.JobTransitions.LEASE_RAN_OUT;
+import static io.keptlog.claims.JobTransitions.dead;
+import static io.keptlog.claims.JobTransitions.waiting;
+
 import io.keptlog.claims.Change.Claim;
-import io.keptlog.claims.Change.Counts;
-import io.keptlog.claims.Change.Guard;
-import io.keptlog.claims.Change.Totals;
 import io.keptlog.claims.Change.Transition;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
 import io.keptlog.domain.claims.DeadLetterCopy;
-import io.keptlog.domain.claims.Decided;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions;
-import io.keptlog.domain.claims.JobCounts;
-import io.keptlog.domain.claims.Progress;
-import io.keptlog.domain.claims.Progress.DeadLetter;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
-import java.util.TreeMap;
-import java.util.function.Function;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -41,32 +34,25 @@ final class ClaimMachine {
     /** The leases of replayed claims begin with the first call of a worker, or else after this time. So no worker loses its claim to a closed port. */
     static final long LEASES_BEGIN_MILLIS = 60_000;
 
-    private static final String LEASE_RAN_OUT = "the lease ran out";
     private static final String REASON_NOT_KEPT = "the reason was not kept, because memory was short";
-    private static final int LISTED_MAX = 10;
-    private static final int DECIDED_AT_ONCE_MAX = 5_000;
     private static final double JITTER = 0.2;
     /** If the two clocks part by more than this between two steps, somebody has set the wall clock. */
     private static final long CLOCK_SET_MILLIS = 1_000;
 
     final PendingChanges changes;
     final JobIntake intake;
+    final JobDecisions decisions;
+    final CrashGuard guard;
 
     private final ClaimState state;
     private final Window window;
     private final RandomGenerator random;
-    private final @Nullable String bootId;
-    /** After a crash of the machine, claims that are not on record may run until then. */
-    private final long suspendedUntilMillis;
+    private final JobTransitions transitions;
 
     private GroupOptions options;
     private Now now;
-    /** The longest lease that this machine has put into a guard. */
-    private long guardedMillis;
     /** 0 once a worker has called. */
     private long leasesBeginMillis;
-
-    private boolean timersShifted;
 
     /**
      * @param jobsFormat as for {@link PendingChanges}
@@ -81,15 +67,14 @@ final class ClaimMachine {
             Now now) {
         this.state = state;
         this.window = state.window;
-        this.changes = new PendingChanges(state, jobsFormat);
+        this.changes = new PendingChanges(state, jobsFormat, now);
         this.intake = new JobIntake(state, changes, options, now);
+        this.transitions = new JobTransitions(state, changes);
+        this.decisions = new JobDecisions(state, changes, transitions);
+        this.guard = new CrashGuard(state, changes, bootId, now);
         this.options = options;
-        this.bootId = bootId;
         this.random = random;
         this.now = now;
-        Guard guard = state.guard();
-        boolean sameBoot = !guard.bootId().isEmpty() && guard.bootId().equals(bootId);
-        this.suspendedUntilMillis = guard.leaseMillis() == 0 || sameBoot ? 0 : now.millis() + guard.leaseMillis() + 1;
         this.leasesBeginMillis = now.millis() + LEASES_BEGIN_MILLIS;
         state.claims.beginLeases(leasesBeginMillis);
     }
@@ -98,9 +83,9 @@ final class ClaimMachine {
         return state;
     }
 
-    /** Until then nothing is claimed. A new machine would begin this wait again. */
-    long suspendedUntilMillis() {
-        return suspendedUntilMillis;
+    /** The time of the current step. */
+    Now now() {
+        return now;
     }
 
     /** Whether the window was built for these options and this format. If not, a new machine must take over. */
@@ -110,22 +95,20 @@ final class ClaimMachine {
                 && jobsFormat == changes.jobsFormat();
     }
 
-    private void change(Change change) {
-        changes.make(change, now);
-    }
-
     /** Sets the time, wakes the jobs whose time has come, and ends the claims whose lease has run out. Their jobs come again at once, one to a claim. */
     void advance(Now time, GroupOptions current, boolean shortOfMemory) {
         long setByMillis = (time.wallMillis() - now.wallMillis()) - (time.millis() - now.millis());
         if (Math.abs(setByMillis) > CLOCK_SET_MILLIS && window.count(JobCategory.RETRYING) > 0) {
             window.shiftTimers(setByMillis);
-            timersShifted = true;
+            // Only a snapshot stores the new times.
+            changes.requestSnapshot();
         }
         now = time;
         options = current;
+        changes.advance(time);
         intake.advance(time, current, shortOfMemory, setByMillis < -CLOCK_SET_MILLIS);
         if (window.nextDueMillis() <= now.wallMillis()) {
-            change(new Change.Due(now.wallMillis()));
+            changes.make(new Change.Due(now.wallMillis()));
         }
         for (Claim claim = state.claims.expired(now.millis());
                 claim != null;
@@ -137,25 +120,18 @@ final class ClaimMachine {
 
     /** Prefetched jobs may never have begun, so this delivery counts for none of them. If one has killed the worker, it does so again alone. */
     private void expire(Claim claim) {
-        List<Job> jobs = leasedBy(claim);
+        List<Job> jobs = transitions.leasedBy(claim);
         if (claim.status() == Claim.Status.PREFETCHED) {
-            transition(jobs, job -> waiting(job, job.deliveries - 1, true, 0, LEASE_RAN_OUT));
+            transitions.apply(jobs, job -> waiting(job, job.deliveries - 1, true, 0, LEASE_RAN_OUT));
         } else {
-            transition(
+            transitions.apply(
                     jobs,
                     job -> job.deliveries >= options.maxDeliveries()
                             ? dead(job, LEASE_RAN_OUT)
                             : waiting(job, job.deliveries, true, 0, LEASE_RAN_OUT));
-            count(0, jobs.size());
+            transitions.count(0, jobs.size());
         }
-        change(new Change.Ended(claim.token()));
-    }
-
-    /** Whether pauses were moved along with the wall clock since the last call. Only a snapshot stores that. */
-    boolean takeTimersShifted() {
-        boolean shifted = timersShifted;
-        timersShifted = false;
-        return shifted;
+        changes.make(new Change.Ended(claim.token()));
     }
 
     /** Workers can reach the group. */
@@ -172,7 +148,7 @@ final class ClaimMachine {
         long wallToMonotonic = now.millis() - now.wallMillis();
         return Stream.of(
                         state.claims.nextExpiryMillis(),
-                        suspendedUntilMillis,
+                        guard.suspendedUntilMillis(),
                         dueMillis + wallToMonotonic,
                         intake.delayedUntilMillis() + wallToMonotonic)
                 .filter(at -> at > now.millis())
@@ -180,18 +156,12 @@ final class ClaimMachine {
                 .orElse(Long.MAX_VALUE);
     }
 
-    private void count(int done, int failed) {
-        if (done + failed > 0) {
-            change(new Totals(state.totals().done() + done, state.totals().failed() + failed));
-        }
-    }
-
     // --- claiming ---
 
     boolean mayClaim() {
         return !options.paused()
                 && !mustPause()
-                && now.millis() >= suspendedUntilMillis
+                && !guard.isSuspended(now)
                 && state.claims.openCount() < OPEN_CLAIMS_MAX;
     }
 
@@ -202,13 +172,7 @@ final class ClaimMachine {
 
     /** The group has paused itself; after a resume it counts from 0. */
     void paused() {
-        resetConsecutiveDead();
-    }
-
-    private void resetConsecutiveDead() {
-        if (state.counts().consecutiveDead() > 0) {
-            change(new Counts(state.counts().deadLetters(), 0, state.counts().lost()));
-        }
+        transitions.resetConsecutiveDead();
     }
 
     /**
@@ -254,12 +218,12 @@ final class ClaimMachine {
         boolean leaseExpired = first.alone && (first.mark != Job.BY_OPERATOR || first.reason.equals(LEASE_RAN_OUT));
         Claim.Status status = jobs.size() > call.maxMessages() ? Claim.Status.PREFETCHED : Claim.Status.OPEN;
         var claim = new Claim(token, call.userId(), leaseMillis, OffsetRanges.of(offsets), OffsetRanges.NONE, status);
-        guard(leaseMillis);
-        transition(
+        guard.cover(leaseMillis, now);
+        transitions.apply(
                 jobs,
                 job -> new Transition(
                         OffsetRanges.NONE, Phase.RUNNING, job.deliveries + 1, job.alone, claim.mark(), 0, ""));
-        change(claim);
+        changes.make(claim);
         return new Grant(
                 token,
                 leaseMillis,
@@ -267,27 +231,6 @@ final class ClaimMachine {
                 deliveries,
                 intake.takeGaps(),
                 leaseExpired || !copies.isEmpty() ? new Grant.Past(leaseExpired, copies) : null);
-    }
-
-    private void guard(long leaseMillis) {
-        if (bootId != null && leaseMillis > guardedMillis) {
-            guardedMillis = Math.max(leaseMillis, state.claims.longestLeaseMillis());
-            // While the group is held, the guard must go on telling of the claims that were forgotten.
-            boolean held = now.millis() < suspendedUntilMillis;
-            change(
-                    held
-                            ? new Guard(Math.max(guardedMillis, state.guard().leaseMillis()), "")
-                            : new Guard(guardedMillis, bootId));
-            guardedMillis = held ? 0 : guardedMillis;
-        }
-    }
-
-    /** The machine is given up in good order: once this change is on record, all claims before it are. */
-    void unguard() {
-        if (state.guard().leaseMillis() > 0 && now.millis() >= suspendedUntilMillis) {
-            change(Guard.NONE);
-            guardedMillis = 0;
-        }
     }
 
     // --- what a worker says ---
@@ -338,10 +281,10 @@ final class ClaimMachine {
             }
         }
         if (!news.isEmpty()) {
-            change(new Change.Finished(news.size() == offsets.length ? named : OffsetRanges.of(news.stream())));
-            count(news.size(), 0);
-            resetConsecutiveDead();
-            endIfEmpty(claim);
+            changes.make(new Change.Finished(news.size() == offsets.length ? named : OffsetRanges.of(news.stream())));
+            transitions.count(news.size(), 0);
+            transitions.resetConsecutiveDead();
+            transitions.endIfEmpty(claim);
         }
         return offsets.length;
     }
@@ -366,8 +309,8 @@ final class ClaimMachine {
         long leaseMillis = Objects.requireNonNullElse(call.leaseMillis(), claim.leaseMillis());
         var extended = new Claim(
                 claim.token(), claim.userId(), leaseMillis, claim.offsets(), claim.released(), claim.status());
-        guard(leaseMillis);
-        change(extended);
+        guard.cover(leaseMillis, now);
+        changes.make(extended);
         return extended;
     }
 
@@ -384,7 +327,7 @@ final class ClaimMachine {
             }
             return 0;
         }
-        List<Job> jobs = leasedBy(claim).stream()
+        List<Job> jobs = transitions.leasedBy(claim).stream()
                 .filter(job -> named.contains(job.offset))
                 .toList();
         if (jobs.isEmpty()) {
@@ -395,9 +338,9 @@ final class ClaimMachine {
         List<Job> comingAgain = jobs.stream()
                 .filter(job -> options.blocks() || released(job, call, jitter).phase() != Phase.DEAD)
                 .toList();
-        transition(jobs, job -> released(job, call, jitter));
-        count(0, call.outcome() == Outcome.RETURN ? 0 : jobs.size());
-        returnSuccessors(claim, jobs, comingAgain);
+        transitions.apply(jobs, job -> released(job, call, jitter));
+        transitions.count(0, call.outcome() == Outcome.RETURN ? 0 : jobs.size());
+        transitions.returnSuccessors(claim, jobs, comingAgain);
         return jobs.size();
     }
 
@@ -425,29 +368,6 @@ final class ClaimMachine {
     private String reason(ClaimCall.Release call, String otherwise, boolean stays) {
         String reason = call.reason();
         return reason == null ? otherwise : stays && intake.isMemoryShort() ? REASON_NOT_KEPT : reason;
-    }
-
-    /** Takes the later jobs of the same keys from the claim, uncounted: they must wait for those that come again. */
-    private void returnSuccessors(Claim claim, List<Job> released, List<Job> comingAgain) {
-        var visited = new HashSet<Long>();
-        var successors = new TreeMap<Long, Job>();
-        for (Job job : comingAgain) {
-            // The jobs of a key that a claim got were neighbours in their chain.
-            long offset = job.after;
-            while (claim.offsets().contains(offset) && visited.add(offset)) {
-                Job next = Objects.requireNonNull(window.get(offset));
-                if (holds(claim, next)) {
-                    successors.put(offset, next);
-                }
-                offset = next.after;
-            }
-        }
-        transition(List.copyOf(successors.values()), job -> waiting(job, job.deliveries - 1, job.alone, 0, ""));
-        var gone = OffsetRanges.of(Stream.concat(released.stream(), successors.values().stream()));
-        if (!gone.isEmpty()) {
-            change(new Change.Released(claim.token(), gone));
-            endIfEmpty(claim);
-        }
     }
 
     private Claim find(long token, int userId) {
@@ -486,224 +406,16 @@ final class ClaimMachine {
         return OffsetRanges.of(offsets.stream().mapToLong(Long::longValue).toArray());
     }
 
-    private List<Job> leasedBy(Claim claim) {
-        var held = new ArrayList<Job>();
-        OffsetRanges offsets = claim.offsets();
-        for (int range = 0; range < offsets.ranges(); range++) {
-            long to = offsets.to(range);
-            for (Job job = window.next(JobCategory.ALL, offsets.from(range));
-                    job != null && job.offset < to;
-                    job = job.offset + 1 < to ? window.next(JobCategory.ALL, job.offset + 1) : null) {
-                if (holds(claim, job)) {
-                    held.add(job);
-                }
-            }
-        }
-        return held;
-    }
-
-    private static boolean holds(Claim claim, Job job) {
-        return job.phase == Phase.RUNNING && job.mark == claim.mark();
-    }
-
-    private void endIfEmpty(Claim claim) {
-        if (claim.open() && leasedBy(claim).isEmpty()) {
-            change(new Change.Ended(claim.token()));
-        }
-    }
-
-    private static Transition waiting(Job job, int deliveries, boolean alone, long delayMillis, String reason) {
-        return new Transition(OffsetRanges.NONE, Phase.WAITING, deliveries, alone, job.mark, delayMillis, reason);
-    }
-
-    private static Transition dead(Job job, String reason) {
-        return new Transition(OffsetRanges.NONE, Phase.DEAD, job.deliveries, true, job.mark, 0, reason);
-    }
-
-    private void transition(List<Job> jobs, Function<Job, Transition> condition) {
-        int died = 0;
-        for (Transition transition : ClaimState.transitions(jobs, job -> legal(job, condition.apply(job)))) {
-            change(transition);
-            died += transition.phase() == Phase.DEAD ? transition.offsets().toArray().length : 0;
-        }
-        if (died > 0) {
-            Counts counts = state.counts();
-            change(new Counts(counts.deadLetters() + died, counts.consecutiveDead() + died, counts.lost()));
-        }
-    }
-
-    private static Transition legal(Job job, Transition next) {
-        if (!job.phase.mayBecome(next.resultingPhase())) {
-            throw new IllegalStateException(
-                    "job " + job.offset + " cannot go from " + job.phase + " to " + next.resultingPhase());
-        }
-        return next;
-    }
-
-    // --- dead letters ---
-
-    /** The oldest dead letters that are still in the partition. */
-    List<DeadLetter> deadLetters(int max) {
-        return window.all(JobCategory.BLOCKED, 0)
-                .limit(max)
-                .map(job -> new DeadLetter(job.offset, job.deliveries, job.reason, job.copy))
-                .toList();
-    }
-
-    /**
-     * The first of these dead letters are copied or skipped. One that an operator has meanwhile retried stays.
-     *
-     * @param copies for each of them; empty if it was skipped or gone
-     */
-    void passed(List<DeadLetter> letters, List<Optional<DeadLetterCopy>> copies) {
-        var finished = new ArrayList<Job>();
-        var moved = new TreeMap<Long, DeadLetterCopy>();
-        for (int i = 0; i < copies.size(); i++) {
-            Job job = window.get(letters.get(i).offset());
-            if (job != null && job.phase.mayBecome(Phase.MOVED)) {
-                copies.get(i)
-                        .filter(copy -> changes.jobsFormat())
-                        .ifPresentOrElse(copy -> moved.put(job.offset, copy), () -> finished.add(job));
-            }
-        }
-        skip(finished);
-        if (!moved.isEmpty()) {
-            change(new Change.Moved(
-                    OffsetRanges.of(
-                            moved.keySet().stream().mapToLong(Long::longValue).toArray()),
-                    List.copyOf(moved.values())));
-        }
-    }
-
-    // --- for operators ---
-
-    /** See {@link #keysNeededUpToForAll}. */
-    void unblock(ClaimCall.Unblock call) {
-        Job job = window.get(call.offset());
-        if (job == null || job.phase != Phase.DEAD) {
-            throw new KeptlogException(
-                    ErrorCode.NOT_FOUND,
-                    "Message " + call.offset() + " is not a dead letter that blocks in this partition.",
-                    "offset");
-        }
-        if (call.skip()) {
-            skip(List.of(job));
-        } else {
-            retry(List.of(job), true);
-        }
-    }
-
-    /**
-     * See {@link #keysNeededUpToForAll}.
-     *
-     * @param stop as for {@link JobSearch#find}
-     */
-    Decided decide(ClaimCall.Decide call, long stop) {
-        boolean skips = call.action() == ClaimCall.Decide.Action.SKIP;
-        JobSearch.Found found = new JobSearch(state, call.choice())
-                .find(
-                        call.fromOffset(),
-                        stop,
-                        DECIDED_AT_ONCE_MAX,
-                        job -> job.phase != Phase.RUNNING && (skips || job.phase != Phase.WAITING));
-        if (!call.dryRun()) {
-            if (skips) {
-                skip(found.jobs());
-            } else {
-                retry(found.jobs(), false);
-            }
-        }
-        return new Decided(found.jobs().size(), found.nextOffset(), null);
-    }
-
-    private void skip(List<Job> jobs) {
-        if (!jobs.isEmpty()) {
-            change(new Change.Finished(OffsetRanges.of(jobs.stream())));
-        }
-    }
-
-    private void retry(List<Job> jobs, boolean alone) {
-        for (Job job : jobs) {
-            // The claim in which it died may still have later jobs of its key.
-            Claim claim = job.phase == Phase.DEAD && job.after != Job.NONE ? state.claims.openWithMark(job.mark) : null;
-            if (claim != null) {
-                returnSuccessors(claim, List.of(), List.of(job));
-            }
-        }
-        // One change for each run of like jobs, because a replay must queue the jobs of a key in this order too.
-        int from = 0;
-        for (int to = 1; to <= jobs.size(); to++) {
-            Transition first = retried(jobs.get(from), alone);
-            if (to == jobs.size() || !first.equals(retried(jobs.get(to), alone))) {
-                transition(jobs.subList(from, to), job -> first);
-                from = to;
-            }
-        }
-    }
-
-    private static Transition retried(Job job, boolean alone) {
-        if (job.phase == Phase.BACKOFF) {
-            return waiting(job, job.deliveries, job.alone, 0, job.reason);
-        }
-        boolean expired = job.reason.equals(LEASE_RAN_OUT);
-        return new Transition(
-                OffsetRanges.NONE,
-                Phase.WAITING,
-                0,
-                alone || expired,
-                Job.BY_OPERATOR,
-                0,
-                expired ? LEASE_RAN_OUT : "");
-    }
-
-    /**
-     * @param failure of the work that follows a dead letter
-     * @param limit why new messages wait for lack of room, if they do
-     */
-    Progress progress(long firstOffset, long visibleEnd, @Nullable String failure, @Nullable String limit) {
-        long unseenFrom = Math.max(firstOffset, window.endOffset());
-        long unseen = Math.max(0, visibleEnd - unseenFrom);
-        long delayed = intake.restIsDelayed() ? unseen + window.count(JobCategory.UNREAD) : 0;
-        long deleted = window.startOffset() >= firstOffset
-                ? 0
-                : window.all(JobCategory.DUE, 0)
-                        .takeWhile(job -> job.offset < firstOffset)
-                        .count();
-        String hindrance = failure != null ? failure : hindrance(limit);
-        Job oldest = window.next(JobCategory.DUE, firstOffset);
-        return new Progress(
-                window.startOffset(),
-                Math.max(
-                        0,
-                        window.count(JobCategory.DUE) - deleted + window.count(JobCategory.REDRIVEN) + unseen - delayed),
-                state.claims.openCount(),
-                window.count(JobCategory.RUNNING),
-                window.count(JobCategory.RETRYING),
-                state.counts().deadLetters(),
-                state.counts().lost(),
-                window.count(JobCategory.BLOCKED),
-                deadLetters(LISTED_MAX),
-                window.blocking(LISTED_MAX),
-                hindrance,
-                new JobCounts(
-                        window.count(JobCategory.SCHEDULED) + delayed,
-                        window.held(),
-                        window.count(JobCategory.DEAD),
-                        state.totals().done(),
-                        state.totals().failed(),
-                        hindrance == null ? 0 : 1),
-                oldest != null ? oldest.offset : intake.restIsDelayed() ? Long.MAX_VALUE : unseenFrom);
-    }
-
-    private @Nullable String hindrance(@Nullable String limit) {
-        if (now.millis() < suspendedUntilMillis) {
+    /** Why no claim is granted now, apart from a pause; null if claims are granted. */
+    @Nullable
+    String hindrance() {
+        if (guard.isSuspended(now)) {
             return "The machine has crashed, so claims may have been forgotten. The group waits "
-                    + Math.ceilDiv(suspendedUntilMillis - now.millis(), 1_000)
+                    + Math.ceilDiv(guard.suspendedUntilMillis() - now.millis(), 1_000)
                     + " s more until their leases have run out.";
         }
-        if (state.claims.openCount() >= OPEN_CLAIMS_MAX) {
-            return OPEN_CLAIMS_MAX + " claims are open, which is the limit.";
-        }
-        return limit;
+        return state.claims.openCount() >= OPEN_CLAIMS_MAX
+                ? OPEN_CLAIMS_MAX + " claims are open, which is the limit."
+                : null;
     }
 }

@@ -8,6 +8,7 @@ import io.keptlog.claims.Change.Totals;
 import io.keptlog.claims.Change.Transition;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.GroupOptions.Order;
+import io.keptlog.domain.claims.Progress.DeadLetter;
 import io.keptlog.storage.ClaimRecord;
 import java.util.ArrayList;
 import java.util.Iterator;
@@ -100,6 +101,14 @@ final class ClaimState {
     /** The group's delay with which the jobs were read. */
     long delayMillis() {
         return delayMillis;
+    }
+
+    /** The oldest dead letters that are still in the partition. */
+    List<DeadLetter> deadLetters(int max) {
+        return window.all(JobCategory.BLOCKED, 0)
+                .limit(max)
+                .map(job -> new DeadLetter(job.offset, job.deliveries, job.reason, job.copy))
+                .toList();
     }
 
     /** For its workers, a dead letter that was moved is finished. */

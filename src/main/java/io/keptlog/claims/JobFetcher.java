@@ -49,6 +49,9 @@ final class JobFetcher {
     /** The jobs for one claim. Reads on until it is full, or the log or the room is at its end. Null if it has found none yet, and must be called again. */
     @Nullable
     List<Job> pick(ClaimMachine machine, Window.PickRequest wanted) {
+        if (!machine.mayClaim()) {
+            return List.of();
+        }
         var turn = Deadline.inMillis(CALL_MAX_MILLIS);
         Window.Pick pick = pickUndeleted(machine, wanted);
         for (int steps = 0; !pick.full() && (pick.jobs().isEmpty() || steps < STEPS_TO_FILL_MAX); steps++) {

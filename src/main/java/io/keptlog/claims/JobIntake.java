@@ -51,7 +51,7 @@ final class JobIntake {
         memoryShort = shortOfMemory;
         boolean setBack = state.takeClockSetBack() || clockSetBack;
         if (options.delayMillis() != state.delayMillis() || (setBack && options.delayMillis() > 0)) {
-            changes.make(new Change.Unread(0, options.delayMillis()), now);
+            changes.make(new Change.Unread(0, options.delayMillis()));
             delayedUntilMillis = 0;
         }
     }
@@ -155,7 +155,7 @@ final class JobIntake {
     /** @param described ascending */
     void add(List<Job> described) {
         if (!described.isEmpty()) {
-            changes.make(new Change.Read(JobCodec.pack(described)), now);
+            changes.make(new Change.Read(JobCodec.pack(described)));
         }
     }
 
@@ -202,9 +202,9 @@ final class JobIntake {
     }
 
     private void lose(OffsetRanges offsets, long count) {
-        changes.make(new Change.Finished(offsets), now);
+        changes.make(new Change.Finished(offsets));
         Counts counts = state.counts();
-        changes.make(new Counts(counts.deadLetters(), counts.consecutiveDead(), counts.lost() + count), now);
+        changes.make(new Counts(counts.deadLetters(), counts.consecutiveDead(), counts.lost() + count));
     }
 
     /** Some of the jobs before the end of the gap that wait for a claim, as gaps of their own. Those that a worker has are left to it. */
@@ -275,7 +275,7 @@ final class JobIntake {
                 .findFirst()
                 .orElse(null);
         if (first != null) {
-            changes.make(new Change.Unread(first.offset, state.delayMillis()), now);
+            changes.make(new Change.Unread(first.offset, state.delayMillis()));
             delayedUntilMillis = 0;
         }
         return first != null;
@@ -295,7 +295,7 @@ final class JobIntake {
         List<Job> oldest = window.all(JobCategory.MOVED, 0)
                 .limit(Math.clamp(window.count(JobCategory.MOVED) / 4, 1, 10 * AT_ONCE_MAX))
                 .toList();
-        changes.make(new Change.Finished(OffsetRanges.of(oldest.stream())), now);
+        changes.make(new Change.Finished(OffsetRanges.of(oldest.stream())));
         return oldest.size();
     }
 }

@@ -14,18 +14,26 @@ final class PendingChanges {
     private final List<Change> kept = new ArrayList<>();
     private long derivedBytes;
     private boolean decided;
+    private boolean snapshotRequested;
+    private Now now;
 
     /** @param jobsFormat whether {@link io.keptlog.storage.Format#JOBS} is in use */
-    PendingChanges(ClaimState state, boolean jobsFormat) {
+    PendingChanges(ClaimState state, boolean jobsFormat, Now now) {
         this.state = state;
         this.jobsFormat = jobsFormat;
+        this.now = now;
     }
 
     boolean jobsFormat() {
         return jobsFormat;
     }
 
-    void make(Change change, Now now) {
+    /** The time of the changes that follow. */
+    void advance(Now time) {
+        now = time;
+    }
+
+    void make(Change change) {
         state.apply(change, now);
         if (jobsFormat || !(change instanceof Change.SinceJobsFormat)) {
             kept.add(change);
@@ -49,6 +57,18 @@ final class PendingChanges {
         derivedBytes = 0;
         decided = false;
         return taken;
+    }
+
+    /** Makes the current step end with a snapshot. */
+    void requestSnapshot() {
+        snapshotRequested = true;
+    }
+
+    /** Whether a snapshot was requested since the last call. */
+    boolean takeSnapshotRequest() {
+        boolean requested = snapshotRequested;
+        snapshotRequested = false;
+        return requested;
     }
 
     long heapBytes() {

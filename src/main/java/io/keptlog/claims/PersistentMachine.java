@@ -36,6 +36,9 @@ final class PersistentMachine {
     private static final int RECORD_OBJECT_BYTES = 64;
 
     final ClaimMachine machine;
+    /** Whether this is only a view of a group that has never claimed, for counts and lists. It stores nothing. */
+    final boolean readOnly;
+
     private final ClaimLog records;
     private Position position;
     private long keepFrom = 1;
@@ -55,10 +58,12 @@ final class PersistentMachine {
             PartitionLog log,
             GroupOptions options,
             boolean jobsFormat,
+            boolean readOnly,
             @Nullable String bootId,
             RandomGenerator random,
             Now now) {
         this.records = records;
+        this.readOnly = readOnly;
         ClaimLog.Replay replay = records.replay();
         position = replay.position();
         writtenEnd = replay.end();
@@ -128,6 +133,10 @@ final class PersistentMachine {
      * @return false if the machine was no longer {@link #isCurrent current}
      */
     boolean store(boolean alsoTheStart, Now now, Deadline deadline) {
+        if (readOnly) {
+            List<Change> unused = machine.changes.take();
+            return true;
+        }
         boolean needed = machine.changes.mustBeStored()
                 || (alsoTheStart && machine.state().window.startOffset() - 1 != position.offset());
         return !needed || append(machine.changes.take(), now, deadline);
@@ -145,20 +154,16 @@ final class PersistentMachine {
         return true;
     }
 
-    /** The next step ends with a snapshot, to free the memory of the last one. */
-    void requestSnapshot() {
-        snapshotRequested = true;
-    }
-
     boolean needsSnapshot(Now now, boolean shortOfMemory) {
-        snapshotRequested |= machine.takeTimersShifted();
+        snapshotRequested |= machine.changes.takeSnapshotRequest();
         Window window = machine.state().window;
         long allowedBytes = Math.max(Math.min(snapshotBytes, SMALL_SNAPSHOT_BYTES), snapshotBytes / 4);
         // A page that has changed is in memory twice: as it is, and as the last snapshot has it.
         boolean wasteful = shortOfMemory
                 && bytesSinceSnapshot + window.packedBytes() > Math.max(SNAPSHOT_AFTER_BYTES, snapshotBytes / 8);
         boolean ofJobs = machine.changes.jobsFormat() && (wasteful || window.packCount() > SNAPSHOT_AFTER_PACKS);
-        return now.millis() >= snapshotNotBeforeMillis
+        return !readOnly
+                && now.millis() >= snapshotNotBeforeMillis
                 && (snapshotRequested || ofJobs || bytesSinceSnapshot > Math.max(SNAPSHOT_AFTER_BYTES, allowedBytes));
     }
 

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import io.keptlog.claims.GroupPartition.Group;
+import io.keptlog.claims.StepExecutor.Caller;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.DeadLetterCopy;
+import io.keptlog.domain.claims.Progress.DeadLetter;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Handles the dead letters of one group in one partition. It copies them to the dead letter topic or skips them, pauses the group after too many in a row,
+ * and notices when their copies are deleted. It waits for other topics only between steps, so the group's workers go on meanwhile. Thread-safe.
+ */
+final class DeadLetterMover {
+    private static final Logger LOG = LoggerFactory.getLogger(DeadLetterMover.class);
+    private static final int BATCH_MAX = 100;
+    private static final long RETRY_AFTER_MILLIS = 5_000;
+    private static final long CHECK_COPIES_MILLIS = 1_000;
+
+    private final GroupPartition partition;
+    private final StepExecutor executor;
+    private final LongPolls polls;
+    private final ClaimEnvironment environment;
+    /** Lets only one thread at a time move dead letters or pause the group. */
+    private final ReentrantLock moving = new ReentrantLock();
+
+    private volatile long retryAtMillis;
+    private volatile @Nullable String failure;
+    private volatile long checkCopiesAtMillis;
+
+    DeadLetterMover(GroupPartition partition, StepExecutor executor, LongPolls polls, ClaimEnvironment environment) {
+        this.partition = partition;
+        this.executor = executor;
+        this.polls = polls;
+        this.environment = environment;
+    }
+
+    /** Whether dead letters must be moved or skipped, or the group must be paused. */
+    boolean hasWork(Group group) {
+        GroupStatus status = executor.status();
+        return status.mustPause()
+                || (status.hasDeadLetters() && !group.options().blocks());
+    }
+
+    /** False for a while after a failure. */
+    boolean isDue(Group group) {
+        return hasWork(group) && environment.nowMillis() >= retryAtMillis;
+    }
+
+    /** Why the last attempt has failed; null if it has not, or nothing is left to do. */
+    @Nullable
+    String failure() {
+        GroupStatus status = executor.status();
+        return status.hasDeadLetters() || status.mustPause() ? failure : null;
+    }
+
+    /** Does not throw: a failure is shown in the group's progress, and a later call tries again. */
+    void runIfDue(Group lastSeen, Deadline deadline) {
+        if (!isDue(lastSeen) || !deadline.tryLock(moving)) {
+            return;
+        }
+        try {
+            for (Group group = partition.require(); isDue(group) && !deadline.passed(); group = partition.require()) {
+                if (executor.status().mustPause()) {
+                    pause(group, deadline);
+                } else {
+                    moveBatch(group, deadline);
+                }
+                failure = null;
+                polls.wakeAll();
+            }
+        } catch (KeptlogException e) {
+            String reason = (executor.status().mustPause()
+                            ? "The group cannot pause itself: "
+                            : "Dead letters cannot be moved: ")
+                    + e.reason();
+            if (!reason.equals(failure)) {
+                LOG.warn("{}: {}", partition, reason);
+            }
+            failure = reason;
+            retryAtMillis = environment.nowMillis() + RETRY_AFTER_MILLIS;
+        } catch (StepExecutor.Unloaded e) {
+            LOG.debug("Dead letters wait until their group is loaded again: {}", partition);
+        } finally {
+            moving.unlock();
+        }
+    }
+
+    private void pause(Group group, Deadline deadline) {
+        if (!group.options().paused()) {
+            String reason = group.options().pauseAfter() + " messages in a row became dead letters in partition "
+                    + partition.ref().partitionId() + ".";
+            environment.actions().get().pause(group.topic(), group.entry(), reason);
+            LOG.warn("A group has paused itself: {}: {}", partition, reason);
+        }
+        executor.run(Caller.SERVER, deadline, ClaimMachine::paused);
+    }
+
+    private void moveBatch(Group group, Deadline deadline) {
+        List<DeadLetter> letters = executor.step(
+                        Caller.SERVER, deadline, machine -> machine.state().deadLetters(BATCH_MAX))
+                .result();
+        if (letters.isEmpty()) {
+            return;
+        }
+        boolean skip = group.options().deadLetterTopic() == null;
+        List<Optional<DeadLetterCopy>> copies = skip
+                ? Collections.nCopies(letters.size(), Optional.empty())
+                : environment.actions().get().copyDeadLetters(group.topic(), group.entry(), partition.log(), letters);
+        executor.run(Caller.SERVER, deadline, machine -> machine.decisions.moved(letters, copies));
+        if (skip) {
+            LOG.warn(
+                    "Dead letters were skipped: {} offsets={}",
+                    partition,
+                    letters.stream().map(DeadLetter::offset).toList());
+        }
+    }
+
+    /**
+     * Forgets the moved dead letters whose copies were deleted, and counts them as lost. Checks at most once a second.
+     *
+     * @param asking no further check begins after this
+     */
+    void checkCopies(Deadline asking, Deadline deadline) {
+        if (executor.status().hasCopies() && environment.nowMillis() >= checkCopiesAtMillis) {
+            checkCopiesAtMillis = environment.nowMillis() + CHECK_COPIES_MILLIS;
+            oldestCopies(JobCategory.ALL, deadline)
+                    .forEach((place, oldest) -> checkCopies(place, oldest, asking, deadline));
+        }
+    }
+
+    private void checkCopies(DeadLetterCopy.Partition place, long oldest, Deadline asking, Deadline deadline) {
+        long firstKept;
+        try {
+            firstKept = asking.passed()
+                    ? 0
+                    : environment.actions().get().firstKeptCopy(partition.ref().streamId(), place);
+        } catch (KeptlogException e) {
+            LOG.debug("Moved dead letters count as kept: {}: {}", partition, e.reason());
+            return;
+        }
+        long lost = 0;
+        for (int some = 1; oldest < firstKept && some > 0 && !asking.passed(); lost += some) {
+            some = executor.step(
+                            Caller.SERVER,
+                            deadline,
+                            machine -> machine.intake.copiesMissing(
+                                    place, firstKept, partition.log().status().firstOffset()))
+                    .result();
+        }
+        if (lost > 0) {
+            LOG.warn(
+                    "Dead letters were deleted from their topic before anybody had retried or skipped them: {} messages={}",
+                    partition,
+                    lost);
+        }
+    }
+
+    /** See {@link ClaimCall.OldestNeededCopy}. */
+    long oldestNeededCopy(DeadLetterCopy.Partition place, Deadline deadline) {
+        return oldestCopies(JobCategory.REDRIVEN, deadline).getOrDefault(place, Long.MAX_VALUE);
+    }
+
+    private Map<DeadLetterCopy.Partition, Long> oldestCopies(JobCategory category, Deadline deadline) {
+        return executor.step(Caller.READ_ONLY, deadline, machine -> machine.state()
+                        .window
+                        .oldestCopies(category))
+                .result();
+    }
+}

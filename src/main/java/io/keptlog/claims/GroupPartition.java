@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.PartitionLog;
+import org.jspecify.annotations.Nullable;
+
+/** Identifies one consumer group in one partition, and looks up its current entries in the catalog. */
+record GroupPartition(PartitionLog log, int groupId, Catalog catalog) {
+    /** The catalog's entries at one moment. */
+    record Group(TopicEntry topic, GroupEntry entry) {
+        GroupOptions options() {
+            return entry.options();
+        }
+    }
+
+    PartitionRef ref() {
+        return log.spec().ref();
+    }
+
+    /** Null if the group was deleted, or its partition was deleted or purged. */
+    @Nullable
+    Group find() {
+        return findIn(catalog.state());
+    }
+
+    /** @throws KeptlogException PARTITION_NOT_FOUND if even the latest catalog does not have the group or the partition */
+    Group require() {
+        Group group = find();
+        if (group == null) {
+            group = findIn(catalog.latest());
+        }
+        if (group == null) {
+            throw new KeptlogException(
+                    ErrorCode.PARTITION_NOT_FOUND, "The group was deleted, or its partition was deleted or purged.");
+        }
+        return group;
+    }
+
+    private @Nullable Group findIn(CatalogState state) {
+        TopicEntry topic = state.findTopic(ref().streamId(), ref().topicId());
+        boolean samePartition = topic != null
+                && ref().partitionId() < topic.partitions().size()
+                && topic.partitions().get(ref().partitionId()).incarnation()
+                        == log.spec().incarnation();
+        GroupEntry entry = topic != null && samePartition ? topic.groups().get(groupId) : null;
+        return topic == null || entry == null ? null : new Group(topic, entry);
+    }
+
+    ClaimMemory.Owner memoryOwner() {
+        return new ClaimMemory.Owner(ref().streamId(), ref().topicId(), groupId);
+    }
+
+    /** For log lines. */
+    @Override
+    public String toString() {
+        return "partition=" + ref() + " group=" + groupId;
+    }
+}

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+/**
+ * An immutable summary of a group in one partition, which {@link StepExecutor} publishes after each step. Background work reads it without the lock.
+ *
+ * @param nextExpiryMillis when the first lease of a claim runs out, on the monotonic clock
+ * @param suspendedUntilMillis see {@link CrashGuard#suspendedUntilMillis}
+ * @param hasDeadLetters whether dead letters are still in the partition
+ * @param hasCopies whether any job was ever moved to the dead letter topic
+ * @param mustPause whether the group has reached its {@code pause_after}
+ * @param large whether the group must stay loaded when it is idle: the store keeps its records in memory anyway, and the budget must count them
+ * @param canEvict whether evicting jobs would free memory
+ * @param fullOfMoved whether the group is at its limit of jobs, and most of them are moved dead letters
+ */
+record GroupStatus(
+        long nextExpiryMillis,
+        long suspendedUntilMillis,
+        boolean hasDeadLetters,
+        boolean hasCopies,
+        boolean mustPause,
+        boolean large,
+        boolean canEvict,
+        boolean fullOfMoved) {
+    static final GroupStatus NOT_LOADED = new GroupStatus(Long.MAX_VALUE, 0, false, false, false, false, false, false);
+
+    private static final int LARGE_RECORDS_BYTES = 128 << 10;
+
+    static GroupStatus of(PersistentMachine loaded) {
+        ClaimMachine machine = loaded.machine;
+        Window window = machine.state().window;
+        boolean manyJobs = window.count(JobCategory.ALL) > Page.JOBS_MAX;
+        boolean mostlyMoved = machine.intake.isMostlyMoved();
+        return new GroupStatus(
+                machine.state().claims.nextExpiryMillis(),
+                machine.guard.suspendedUntilMillis(),
+                window.count(JobCategory.BLOCKED) > 0,
+                window.count(JobCategory.ALL) > window.count(JobCategory.IN_PARTITION),
+                machine.mustPause(),
+                manyJobs && loaded.recordBytes() > LARGE_RECORDS_BYTES,
+                mostlyMoved || (manyJobs && machine.intake.rereadable() > 2 * JobIntake.JOBS_MIN),
+                mostlyMoved && machine.intake.limit() == JobIntake.Limit.JOBS);
+    }
+}

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import static io.keptlog.claims.JobTransitions.LEASE_RAN_OUT;
+import static io.keptlog.claims.JobTransitions.waiting;
+
+import io.keptlog.claims.Change.Claim;
+import io.keptlog.claims.Change.Transition;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.DeadLetterCopy;
+import io.keptlog.domain.claims.Decided;
+import io.keptlog.domain.claims.Progress.DeadLetter;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/** The rules for jobs that no worker has: an operator retries or skips them, or they move to the dead letter topic. Part of {@link ClaimMachine}. Not thread-safe. */
+final class JobDecisions {
+    private static final int DECIDED_AT_ONCE_MAX = 5_000;
+
+    private final ClaimState state;
+    private final Window window;
+    private final PendingChanges changes;
+    private final JobTransitions transitions;
+
+    JobDecisions(ClaimState state, PendingChanges changes, JobTransitions transitions) {
+        this.state = state;
+        this.window = state.window;
+        this.changes = changes;
+        this.transitions = transitions;
+    }
+
+    /**
+     * The first of these dead letters are copied or skipped. One that an operator has meanwhile retried stays.
+     *
+     * @param copies for each of them; empty if it was skipped or gone
+     */
+    void moved(List<DeadLetter> letters, List<Optional<DeadLetterCopy>> copies) {
+        var finished = new ArrayList<Job>();
+        var moved = new TreeMap<Long, DeadLetterCopy>();
+        for (int i = 0; i < copies.size(); i++) {
+            Job job = window.get(letters.get(i).offset());
+            if (job != null && job.phase.mayBecome(Phase.MOVED)) {
+                copies.get(i)
+                        .filter(copy -> changes.jobsFormat())
+                        .ifPresentOrElse(copy -> moved.put(job.offset, copy), () -> finished.add(job));
+            }
+        }
+        skip(finished);
+        if (!moved.isEmpty()) {
+            changes.make(new Change.Moved(
+                    OffsetRanges.of(
+                            moved.keySet().stream().mapToLong(Long::longValue).toArray()),
+                    List.copyOf(moved.values())));
+        }
+    }
+
+    /** Read the log up to {@link ClaimMachine#keysNeededUpToForAll} first. */
+    void unblock(ClaimCall.Unblock call) {
+        Job job = window.get(call.offset());
+        if (job == null || job.phase != Phase.DEAD) {
+            throw new KeptlogException(
+                    ErrorCode.NOT_FOUND,
+                    "Message " + call.offset() + " is not a dead letter that blocks in this partition.",
+                    "offset");
+        }
+        if (call.skip()) {
+            skip(List.of(job));
+        } else {
+            retry(List.of(job), true);
+        }
+    }
+
+    /**
+     * Read the log up to {@link ClaimMachine#keysNeededUpToForAll} first.
+     *
+     * @param stop as for {@link JobSearch#find}
+     */
+    Decided decide(ClaimCall.Decide call, long stop) {
+        boolean skips = call.action() == ClaimCall.Decide.Action.SKIP;
+        JobSearch.Found found = new JobSearch(state, call.choice())
+                .find(
+                        call.fromOffset(),
+                        stop,
+                        DECIDED_AT_ONCE_MAX,
+                        job -> job.phase != Phase.RUNNING && (skips || job.phase != Phase.WAITING));
+        if (!call.dryRun()) {
+            if (skips) {
+                skip(found.jobs());
+            } else {
+                retry(found.jobs(), false);
+            }
+        }
+        return new Decided(found.jobs().size(), found.nextOffset(), null);
+    }
+
+    private void skip(List<Job> jobs) {
+        if (!jobs.isEmpty()) {
+            changes.make(new Change.Finished(OffsetRanges.of(jobs.stream())));
+        }
+    }
+
+    private void retry(List<Job> jobs, boolean alone) {
+        for (Job job : jobs) {
+            // The claim in which it died may still have later jobs of its key.
+            Claim claim = job.phase == Phase.DEAD && job.after != Job.NONE ? state.claims.openWithMark(job.mark) : null;
+            if (claim != null) {
+                transitions.returnSuccessors(claim, List.of(), List.of(job));
+            }
+        }
+        // One change for each run of like jobs, because a replay must queue the jobs of a key in this order too.
+        int from = 0;
+        for (int to = 1; to <= jobs.size(); to++) {
+            Transition first = retried(jobs.get(from), alone);
+            if (to == jobs.size() || !first.equals(retried(jobs.get(to), alone))) {
+                transitions.apply(jobs.subList(from, to), job -> first);
+                from = to;
+            }
+        }
+    }
+
+    private static Transition retried(Job job, boolean alone) {
+        if (job.phase == Phase.BACKOFF) {
+            return waiting(job, job.deliveries, job.alone, 0, job.reason);
+        }
+        boolean expired = job.reason.equals(LEASE_RAN_OUT);
+        return new Transition(
+                OffsetRanges.NONE,
+                Phase.WAITING,
+                0,
+                alone || expired,
+                Job.BY_OPERATOR,
+                0,
+                expired ? LEASE_RAN_OUT : "");
+    }
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import io.keptlog.claims.StepExecutor.Caller;
+import io.keptlog.domain.Deadline;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps one group in one partition within the {@link ClaimMemory} budget and its limit of jobs. It evicts jobs when the group must shrink, and tells operators
+ * why new messages wait. Thread-safe.
+ */
+final class JobLimiter {
+    private static final Logger LOG = LoggerFactory.getLogger(JobLimiter.class);
+    private static final long LOG_EVERY_MILLIS = 10 * 60_000;
+
+    private final GroupPartition partition;
+    private final StepExecutor executor;
+    private final ClaimMemory memory;
+    private final ClaimMemory.Owner owner;
+    /** Used only inside a step. */
+    private long logAtMillis;
+
+    JobLimiter(GroupPartition partition, StepExecutor executor, ClaimMemory memory) {
+        this.partition = partition;
+        this.executor = executor;
+        this.memory = memory;
+        this.owner = partition.memoryOwner();
+    }
+
+    boolean hasRoomToReadAhead() {
+        return memory.hasRoomToReadAhead();
+    }
+
+    boolean mustEvict() {
+        GroupStatus status = executor.status();
+        return status.fullOfMoved() || (status.canEvict() && memory.mustEvict(owner));
+    }
+
+    /** Forgets the oldest moved dead letters if most jobs are such, or else the newest jobs that can be read from the log again. */
+    void evict(Deadline deadline) {
+        executor.run(Caller.READ_ONLY, deadline, machine -> {
+            if (machine.intake.isMostlyMoved() && mustEvict()) {
+                LOG.warn(
+                        "A group must make room, and forgets its oldest moved dead letters. They stay in their topic, but"
+                                + " can no longer be retried: {} messages={}",
+                        partition,
+                        machine.intake.forgetOldestMoved());
+            } else if (!memory.mustEvict(owner) || !machine.intake.evictNewest()) {
+                return;
+            }
+            machine.state().window.packOpenPages();
+            // The last snapshot still has the evicted jobs, and is in memory too.
+            machine.changes.requestSnapshot();
+        });
+    }
+
+    /** Why new messages wait for lack of room; null if none does. Logs the reason from time to time. Call inside a step. */
+    @Nullable
+    String reason(ClaimMachine machine) {
+        JobIntake.Limit limit = machine.intake.limit();
+        if (limit == null
+                || machine.intake.restIsDelayed()
+                || machine.intake.nextOffset() >= partition.log().status().visibleEnd()) {
+            return null;
+        }
+        String reason = "New messages wait, because "
+                + switch (limit) {
+                    case JOBS -> JobIntake.JOBS_MAX + " older ones are not finished, which is the limit.";
+                    case UPGRADE -> JobIntake.JOBS_MAX_SMALL
+                            + " older ones are not finished, which is the limit until every broker is upgraded.";
+                    case MEMORY -> "the server's memory for claims is used up. " + largestOwner()
+                            + " Retry or skip its jobs, or give the server a larger heap.";
+                };
+        if (machine.now().millis() >= logAtMillis) {
+            logAtMillis = machine.now().millis() + LOG_EVERY_MILLIS;
+            LOG.warn("{}: {}", partition, reason);
+        }
+        return reason;
+    }
+
+    /** Names other groups only by their ids, because the reader may have no permission on their topics. */
+    private String largestOwner() {
+        Map.Entry<ClaimMemory.Owner, Long> largest = memory.largest(owner);
+        ClaimMemory.Owner who = largest.getKey();
+        String name = who.equals(owner)
+                ? "This group"
+                : "Group " + who.groupId() + " of topic " + who.topicId() + " in stream " + who.streamId();
+        return name + " has the most: " + (largest.getValue() >> 10) + " of " + (memory.maxBytes() >> 10) + " KiB.";
+    }
+}

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import io.keptlog.claims.Change.Claim;
+import io.keptlog.claims.Change.Counts;
+import io.keptlog.claims.Change.Totals;
+import io.keptlog.claims.Change.Transition;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+/** Moves jobs from one {@link Phase} to another, and keeps the group's counters and claims in step. The rules for workers and operators share it. Not thread-safe. */
+final class JobTransitions {
+    static final String LEASE_RAN_OUT = "the lease ran out";
+
+    private final ClaimState state;
+    private final Window window;
+    private final PendingChanges changes;
+
+    JobTransitions(ClaimState state, PendingChanges changes) {
+        this.state = state;
+        this.window = state.window;
+        this.changes = changes;
+    }
+
+    static Transition waiting(Job job, int deliveries, boolean alone, long delayMillis, String reason) {
+        return new Transition(OffsetRanges.NONE, Phase.WAITING, deliveries, alone, job.mark, delayMillis, reason);
+    }
+
+    static Transition dead(Job job, String reason) {
+        return new Transition(OffsetRanges.NONE, Phase.DEAD, job.deliveries, true, job.mark, 0, reason);
+    }
+
+    void apply(List<Job> jobs, Function<Job, Transition> target) {
+        int died = 0;
+        for (Transition transition : ClaimState.transitions(jobs, job -> legal(job, target.apply(job)))) {
+            changes.make(transition);
+            died += transition.phase() == Phase.DEAD ? transition.offsets().toArray().length : 0;
+        }
+        if (died > 0) {
+            Counts counts = state.counts();
+            changes.make(new Counts(counts.deadLetters() + died, counts.consecutiveDead() + died, counts.lost()));
+        }
+    }
+
+    private static Transition legal(Job job, Transition next) {
+        if (!job.phase.mayBecome(next.resultingPhase())) {
+            throw new IllegalStateException(
+                    "job " + job.offset + " cannot go from " + job.phase + " to " + next.resultingPhase());
+        }
+        return next;
+    }
+
+    void count(int done, int failed) {
+        if (done + failed > 0) {
+            changes.make(new Totals(state.totals().done() + done, state.totals().failed() + failed));
+        }
+    }
+
+    void resetConsecutiveDead() {
+        if (state.counts().consecutiveDead() > 0) {
+            changes.make(
+                    new Counts(state.counts().deadLetters(), 0, state.counts().lost()));
+        }
+    }
+
+    /** Takes the later jobs of the same keys from the claim, uncounted: they must wait for those that come again. */
+    void returnSuccessors(Claim claim, List<Job> released, List<Job> comingAgain) {
+        var visited = new HashSet<Long>();
+        var successors = new TreeMap<Long, Job>();
+        for (Job job : comingAgain) {
+            // The jobs of a key that a claim got were neighbours in their chain.
+            long offset = job.after;
+            while (claim.offsets().contains(offset) && visited.add(offset)) {
+                Job next = Objects.requireNonNull(window.get(offset));
+                if (holds(claim, next)) {
+                    successors.put(offset, next);
+                }
+                offset = next.after;
+            }
+        }
+        apply(List.copyOf(successors.values()), job -> waiting(job, job.deliveries - 1, job.alone, 0, ""));
+        var gone = OffsetRanges.of(Stream.concat(released.stream(), successors.values().stream()));
+        if (!gone.isEmpty()) {
+            changes.make(new Change.Released(claim.token(), gone));
+            endIfEmpty(claim);
+        }
+    }
+
+    List<Job> leasedBy(Claim claim) {
+        var held = new ArrayList<Job>();
+        OffsetRanges offsets = claim.offsets();
+        for (int range = 0; range < offsets.ranges(); range++) {
+            long to = offsets.to(range);
+            for (Job job = window.next(JobCategory.ALL, offsets.from(range));
+                    job != null && job.offset < to;
+                    job = job.offset + 1 < to ? window.next(JobCategory.ALL, job.offset + 1) : null) {
+                if (holds(claim, job)) {
+                    held.add(job);
+                }
+            }
+        }
+        return held;
+    }
+
+    private static boolean holds(Claim claim, Job job) {
+        return job.phase == Phase.RUNNING && job.mark == claim.mark();
+    }
+
+    void endIfEmpty(Claim claim) {
+        if (claim.open() && leasedBy(claim).isEmpty()) {
+            changes.make(new Change.Ended(claim.token()));
+        }
+    }
+}

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import io.keptlog.claims.StepExecutor.Caller;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability.Visibility;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.PartitionLog.LogStatus;
+import io.keptlog.storage.TailWatch;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+
+/** Lets callers wait until a group has a job to hand out in one partition. An append, a timer or {@link #wakeAll} makes them check again. Thread-safe. */
+final class LongPolls {
+    /** Nothing signals that the group was resumed or reset, so a waiter also checks this often. */
+    private static final long RECHECK_MILLIS = 500;
+
+    private final PartitionLog log;
+    private final StepExecutor executor;
+    private final JobFetcher fetcher;
+    private final ClaimEnvironment environment;
+    private final Set<Runnable> waiters = ConcurrentHashMap.newKeySet(1);
+
+    LongPolls(PartitionLog log, StepExecutor executor, JobFetcher fetcher, ClaimEnvironment environment) {
+        this.log = log;
+        this.executor = executor;
+        this.fetcher = fetcher;
+        this.environment = environment;
+    }
+
+    /** See {@link ClaimCall.AwaitWork}. */
+    boolean awaitWork(Deadline deadline) {
+        var wakes = new Semaphore(0);
+        Runnable wake = wakes::release;
+        TailWatch watch = log.watch(Visibility.TOPIC);
+        watch.add(wake);
+        waiters.add(wake);
+        try {
+            while (log.status().state() != LogStatus.State.CLOSED) {
+                watch.arm();
+                var forStep = Deadline.in(environment.writeTimeout());
+                long untilMillis = executor.step(Caller.WORKER, forStep, this::nextWorkMillis)
+                        .result();
+                if (untilMillis == 0) {
+                    return true;
+                }
+                long sleepMillis = Math.clamp(untilMillis - environment.nowMillis(), 1, RECHECK_MILLIS);
+                Deadline.inNanos(Math.min(TimeUnit.MILLISECONDS.toNanos(sleepMillis), deadline.remainingNanos()))
+                        .tryAcquire(wakes);
+                wakes.drainPermits();
+                if (deadline.passed()) {
+                    return false;
+                }
+            }
+            return true;
+        } finally {
+            waiters.remove(wake);
+            watch.remove(wake);
+        }
+    }
+
+    /** 0 if there is work now. */
+    private long nextWorkMillis(ClaimMachine machine) {
+        List<Job> jobs = fetcher.pick(machine, new Window.PickRequest(1, 1, false));
+        if (jobs == null) {
+            return environment.nowMillis();
+        }
+        return jobs.isEmpty() ? machine.nextEventMillis() : 0;
+    }
+
+    /** Call after a step that may have made a job ready. */
+    void wakeAll() {
+        waiters.forEach(Runnable::run);
+    }
+}

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import io.keptlog.claims.StepExecutor.Caller;
+import io.keptlog.claims.StepExecutor.Step;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.Decided;
+import io.keptlog.domain.claims.JobChoice;
+import io.keptlog.domain.claims.JobPage;
+import io.keptlog.domain.claims.Progress;
+import io.keptlog.domain.claims.Settled;
+import io.keptlog.storage.PartitionLog.LogStatus;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Carries out what operators ask of a group in one partition: show its progress, and list, retry or skip its jobs. Thread-safe. */
+final class OperatorCalls {
+    private static final Logger LOG = LoggerFactory.getLogger(OperatorCalls.class);
+    /** Stop counting after this many ready jobs. */
+    private static final int COUNTED_BACKLOG_MAX = 10_000;
+    /** Stop searching for jobs to list after this many ready ones. */
+    private static final int LISTED_BACKLOG_MAX = 1_000_000;
+
+    private static final long READ_AHEAD_MAX_NANOS = 1_000_000_000;
+
+    private final GroupPartition partition;
+    private final StepExecutor executor;
+    private final JobFetcher fetcher;
+    private final LongPolls polls;
+    private final DeadLetterMover deadLetters;
+    private final JobLimiter limiter;
+
+    OperatorCalls(
+            GroupPartition partition,
+            StepExecutor executor,
+            JobFetcher fetcher,
+            LongPolls polls,
+            DeadLetterMover deadLetters,
+            JobLimiter limiter) {
+        this.partition = partition;
+        this.executor = executor;
+        this.fetcher = fetcher;
+        this.polls = polls;
+        this.deadLetters = deadLetters;
+        this.limiter = limiter;
+    }
+
+    Progress inspect(Deadline deadline) {
+        boolean unused = refresh(
+                Caller.READ_ONLY,
+                deadline,
+                machine -> machine.intake.backlog() < COUNTED_BACKLOG_MAX
+                        && !machine.intake.restIsDelayed()
+                        && limiter.hasRoomToReadAhead());
+        LogStatus status = partition.log().status();
+        return executor.step(
+                        Caller.READ_ONLY, deadline, machine -> ProgressReport.of(machine, status, hindrance(machine)))
+                .result();
+    }
+
+    /** Null if nothing keeps the group from getting on. */
+    private @Nullable String hindrance(ClaimMachine machine) {
+        return Stream.of(deadLetters.failure(), machine.hindrance(), limiter.reason(machine))
+                .filter(Objects::nonNull)
+                .findFirst()
+                .orElse(null);
+    }
+
+    JobPage list(ClaimCall.ListJobs call, Deadline deadline) {
+        boolean needsLog = JobSearch.needsTheLog(call.choice());
+        boolean more = refresh(
+                Caller.READ_ONLY, deadline, machine -> needsLog && machine.intake.backlog() < LISTED_BACKLOG_MAX);
+        return executor.step(Caller.READ_ONLY, deadline, machine -> new JobSearch(machine.state(), call.choice())
+                        .list(
+                                call.fromOffset(),
+                                more ? machine.intake.nextOffset() : Long.MAX_VALUE,
+                                call.limit(),
+                                machine.now().wallMillis()))
+                .result();
+    }
+
+    Decided decide(ClaimCall.Decide call, Deadline deadline) {
+        JobChoice choice = call.choice();
+        List<Long> offsets = choice.offsets();
+        // A real decision must not read ahead in a read-only view, which would be dropped with all that it has read.
+        Caller caller = call.dryRun() ? Caller.READ_ONLY : Caller.SERVER;
+        boolean more = refresh(
+                caller,
+                deadline,
+                machine -> offsets == null
+                        ? JobSearch.needsTheLog(choice)
+                        : machine.intake.nextOffset() <= offsets.getLast());
+        Step<Decided> step = executor.step(caller, deadline, machine -> {
+            fetcher.catchUp(machine, machine.keysNeededUpToForAll(), deadline);
+            long unread = machine.intake.nextOffset();
+            String limit = !more && JobSearch.canInclude(choice, unread) ? limiter.reason(machine) : null;
+            Decided decided = machine.decisions.decide(call, more ? unread : Long.MAX_VALUE);
+            return new Decided(decided.count(), decided.nextOffset(), limit);
+        });
+        if (!call.dryRun()) {
+            polls.wakeAll();
+            executor.await(step, deadline);
+        }
+        return step.result();
+    }
+
+    Settled unblock(ClaimCall.Unblock call, Deadline deadline) {
+        Step<Integer> step = executor.step(Caller.SERVER, deadline, machine -> {
+            fetcher.catchUp(machine, machine.keysNeededUpToForAll(), deadline);
+            machine.decisions.unblock(call);
+            return 1;
+        });
+        polls.wakeAll();
+        return new Settled(step.result(), step.written().storedOffset(), 0, executor.await(step, deadline));
+    }
+
+    /**
+     * Brings the group up to date: reads new messages while {@code wanted} holds, and checks which copies of dead letters are gone.
+     *
+     * @return whether the time ran out before all wanted messages were read
+     */
+    private boolean refresh(Caller caller, Deadline deadline, Predicate<ClaimMachine> wanted) {
+        var reading = Deadline.inNanos(Math.min(READ_AHEAD_MAX_NANOS, deadline.remainingNanos() / 4));
+        boolean more;
+        do {
+            executor.letOthersIn();
+            more = executor.step(caller, deadline, machine -> readAhead(caller, machine, wanted))
+                    .result();
+        } while (more && !reading.passed());
+        deadLetters.checkCopies(reading, deadline);
+        return more;
+    }
+
+    private boolean readAhead(Caller caller, ClaimMachine machine, Predicate<ClaimMachine> wanted) {
+        try {
+            return fetcher.readAhead(machine, () -> wanted.test(machine));
+        } catch (KeptlogException e) {
+            // A decision must not silently miss jobs. Damage is an exception, because the jobs behind it cannot run
+            // either.
+            if (caller != Caller.READ_ONLY && e.code() != ErrorCode.PARTITION_DAMAGED) {
+                throw e;
+            }
+            LOG.debug("Reading ahead for an operator has stopped: {}: {}", partition, e.reason());
+            return false;
+        }
+    }
+}

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import io.keptlog.domain.claims.JobCounts;
+import io.keptlog.domain.claims.Progress;
+import io.keptlog.storage.PartitionLog.LogStatus;
+import org.jspecify.annotations.Nullable;
+
+/** Computes a group's lag and the number of jobs in each state, for one partition. Changes nothing. */
+final class ProgressReport {
+    private static final int LISTED_MAX = 10;
+
+    private ProgressReport() {}
+
+    /** @param hindrance as for {@link Progress} */
+    static Progress of(ClaimMachine machine, LogStatus log, @Nullable String hindrance) {
+        ClaimState state = machine.state();
+        Window window = state.window;
+        JobIntake intake = machine.intake;
+        long firstOffset = log.firstOffset();
+        long unseenFrom = Math.max(firstOffset, window.endOffset());
+        long unseen = Math.max(0, log.visibleEnd() - unseenFrom);
+        long delayed = intake.restIsDelayed() ? unseen + window.count(JobCategory.UNREAD) : 0;
+        long deleted = window.startOffset() >= firstOffset
+                ? 0
+                : window.all(JobCategory.DUE, 0)
+                        .takeWhile(job -> job.offset < firstOffset)
+                        .count();
+        Job oldest = window.next(JobCategory.DUE, firstOffset);
+        return new Progress(
+                window.startOffset(),
+                Math.max(
+                        0,
+                        window.count(JobCategory.DUE) - deleted + window.count(JobCategory.REDRIVEN) + unseen - delayed),
+                state.claims.openCount(),
+                window.count(JobCategory.RUNNING),
+                window.count(JobCategory.RETRYING),
+                state.counts().deadLetters(),
+                state.counts().lost(),
+                window.count(JobCategory.BLOCKED),
+                state.deadLetters(LISTED_MAX),
+                window.blocking(LISTED_MAX),
+                hindrance,
+                new JobCounts(
+                        window.count(JobCategory.SCHEDULED) + delayed,
+                        window.held(),
+                        window.count(JobCategory.DEAD),
+                        state.totals().done(),
+                        state.totals().failed(),
+                        hindrance == null ? 0 : 1),
+                oldest != null ? oldest.offset : intake.restIsDelayed() ? Long.MAX_VALUE : unseenFrom);
+    }
+}

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import io.keptlog.claims.StepExecutor.Caller;
+import io.keptlog.claims.StepExecutor.Step;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.Grant;
+import io.keptlog.domain.claims.Settled;
+import java.util.Optional;
+import java.util.function.Function;
+
+/** Carries out what workers ask of a group in one partition: claim, acknowledge, release and extend. A call returns once its record is stored. Thread-safe. */
+final class WorkerCalls {
+    private final StepExecutor executor;
+    private final JobFetcher fetcher;
+    private final LongPolls polls;
+    private final DeadLetterMover deadLetters;
+
+    WorkerCalls(StepExecutor executor, JobFetcher fetcher, LongPolls polls, DeadLetterMover deadLetters) {
+        this.executor = executor;
+        this.fetcher = fetcher;
+        this.polls = polls;
+        this.deadLetters = deadLetters;
+    }
+
+    Grant claim(ClaimCall.Claim call, Deadline deadline) {
+        var half = Deadline.inNanos(deadline.remainingNanos() / 2);
+        while (true) {
+            Step<Optional<Grant>> step = executor.step(Caller.CLAIMER, deadline, machine -> Optional.ofNullable(
+                            fetcher.pick(machine, machine.pickRequest(call)))
+                    .map(jobs -> jobs.isEmpty() ? Grant.NOTHING : machine.claim(jobs, call)));
+            if (step.result().isPresent()) {
+                if (!step.result().get().isEmpty()) {
+                    executor.awaitLease(step, deadline);
+                }
+                return step.result().get();
+            }
+            if (half.passed()) {
+                throw JobFetcher.stillReading();
+            }
+            executor.letOthersIn();
+        }
+    }
+
+    Settled acknowledge(ClaimCall.Acknowledge call, Deadline deadline) {
+        return receipt(settle(call.token(), deadline, machine -> machine.acknowledge(call)), deadline);
+    }
+
+    Settled release(ClaimCall.Release call, Deadline deadline) {
+        Step<Integer> step = settle(call.token(), deadline, machine -> machine.release(call));
+        Settled receipt = receipt(step, deadline);
+        // Unless the move fails, a rejected message is in the dead letter topic when its worker gets the receipt.
+        deadLetters.runIfDue(step.group(), deadline);
+        return receipt;
+    }
+
+    private Step<Integer> settle(long token, Deadline deadline, Function<ClaimMachine, Integer> action) {
+        Step<Integer> step = executor.step(Caller.WORKER, deadline, machine -> {
+            fetcher.catchUp(machine, machine.keysNeededUpTo(token), deadline);
+            return action.apply(machine);
+        });
+        polls.wakeAll();
+        return step;
+    }
+
+    private Settled receipt(Step<Integer> step, Deadline deadline) {
+        return new Settled(step.result(), step.written().storedOffset(), 0, executor.await(step, deadline));
+    }
+
+    Settled extend(ClaimCall.Extend call, Deadline deadline) {
+        Step<Change.Claim> step = executor.step(Caller.WORKER, deadline, machine -> machine.extend(call));
+        Change.Claim claim = step.result();
+        return new Settled(
+                claim.offsets().toArray().length,
+                step.written().storedOffset(),
+                claim.leaseMillis(),
+                executor.awaitLease(step, deadline));
+    }
+}
