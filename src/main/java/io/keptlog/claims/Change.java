@@ -4,15 +4,15 @@ package io.keptlog.claims;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import java.util.List;
 
-/** One change of a {@link ClaimState}. It holds results, not differences, so applying it twice does no harm. */
+/** The events in a group's journal, each of which changes its {@link ClaimState}. They hold results, not differences, so applying one twice does no harm. */
 sealed interface Change {
-    /** These messages are acknowledged, passed as dead letters, or gone. */
+    /** These messages are acknowledged, skipped, or deleted from the log. */
     record Finished(OffsetRanges offsets) implements Change {}
 
     /**
-     * The new condition of messages that were delivered or retried, and are not finished.
+     * The new state of jobs that were delivered, released or retried, and are not finished.
      *
-     * @param phase waiting, running or dead; one that waits with a pause is paused
+     * @param phase waiting, running or dead; waiting with a delay means {@link Phase#BACKOFF}
      * @param alone whether they come one to a claim
      * @param mark the {@link Claim#mark} of their last claim
      * @param delayMillis until they can be claimed
@@ -40,7 +40,7 @@ sealed interface Change {
             return status != Status.ENDED;
         }
 
-        /** The part of the token by which a message remembers its last claim. */
+        /** The part of the token that a job keeps, to know which claim had it last. */
         int mark() {
             return (int) token;
         }
@@ -54,16 +54,16 @@ sealed interface Change {
         }
     }
 
-    /** The worker has given these messages of its claim up. */
+    /** The worker has released these messages of its claim. */
     record Released(long token, OffsetRanges offsets) implements Change {}
 
     /** The claim holds no message any more. */
     record Ended(long token) implements Change {}
 
     /**
-     * Synced before claims are answered that are not synced themselves: if the machine crashes, nobody has a longer lease than this.
+     * The longest lease that a power cut could make the group forget. See {@link CrashGuard}.
      *
-     * @param leaseMillis 0 if every claim is on record
+     * @param leaseMillis 0 after a clean stop
      * @param bootId of the machine, or empty if that is unknown
      */
     record Guard(long leaseMillis, String bootId) implements Change {
@@ -75,16 +75,16 @@ sealed interface Change {
     /** A change that only {@link io.keptlog.storage.Format#JOBS} has. Before that format is in use it is not stored, and a replay does without it. */
     sealed interface SinceJobsFormat extends Change {}
 
-    /** A change that the log and the clock would lead to again. It is stored with the next other change, because that may depend on it. */
+    /** A change that follows from the log and the clock, so a crash may lose it. It is stored only with the next other change, which may depend on it. */
     sealed interface Derived extends SinceJobsFormat {}
 
-    /** What the log says of some messages, as {@link JobCodec} packs it. */
+    /** The keys, sizes and times of messages that were read from the log, as {@link JobCodec} packs them. */
     record Read(byte[] jobs) implements Derived {}
 
-    /** The pauses and schedules up to this Unix time have ended. */
+    /** The back-offs and schedules up to this Unix time have ended. */
     record Due(long wallMillis) implements Derived {}
 
-    /** From this offset on, the untouched jobs must be read again, and the group has this delay. */
+    /** From this offset on, the jobs that were never delivered must be read again, and the group has this delay. */
     record Unread(long fromOffset, long delayMillis) implements Derived {}
 
     /** These dead letters were copied, in the order of their offsets. */

@@ -12,24 +12,24 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The body of a {@link io.keptlog.storage.ClaimRecord}: the time in milliseconds since the epoch, then changes, each after its type. Numbers are
- * varints and texts have their length before them, as in Protocol Buffers. Offsets are the number of runs, then for each run its distance from the
- * previous end and its length. An empty body has no changes.
+ * Encodes {@link Change}s as the body of a {@link io.keptlog.storage.ClaimRecord}: the time in milliseconds since the epoch, then the changes, each after its
+ * type. Numbers are varints and texts have their length before them, as in Protocol Buffers. Offsets are the number of ranges, then for each range its
+ * distance from the previous end and its length. An empty body has no changes.
  *
  * <pre>
- * 1 finished  offsets
- * 2 marked    offsets, phase (0 waiting, 1 running, 2 dead), deliveries, alone, claim (4 bytes), pause, reason
- * 3 claim     token (8 bytes), user, lease, offsets, released offsets, status (0 ended, 1 open, 2 open and prefetched)
- * 4 ended     token (8 bytes)
- * 5 guard     lease, boot id
- * 6 counts    dead letters, of these in a row, lost messages
- * 7 released  token (8 bytes), offsets
- * 8           begins a body that is a page of a snapshot; see {@link JobCodec}
- * 9 read      such a page, with its length
- * 10 due      time
- * 11 unread   offset, the group's delay
- * 12 moved    offsets, and for each the topic, partition, incarnation and offset of its copy
- * 13 totals   done, failed
+ * 1 finished    offsets
+ * 2 transition  offsets, phase (0 waiting, 1 running, 2 dead), deliveries, alone, mark (4 bytes), delay, reason
+ * 3 claim       token (8 bytes), user, lease, offsets, released offsets, status (0 ended, 1 open, 2 open and prefetched)
+ * 4 ended       token (8 bytes)
+ * 5 guard       lease, boot id
+ * 6 counts      dead letters, of these in a row, lost messages
+ * 7 released    token (8 bytes), offsets
+ * 8 page        begins a body that is a page of a snapshot; see {@link JobCodec}
+ * 9 read        such a page, with its length
+ * 10 due        time
+ * 11 unread     offset, the group's delay
+ * 12 moved      offsets, and for each the topic, partition, incarnation and offset of its copy
+ * 13 totals     done, failed
  * </pre>
  */
 final class ChangeCodec {

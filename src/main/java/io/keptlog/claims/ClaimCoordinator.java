@@ -17,8 +17,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The claims of all groups in the partitions that this server writes. A group's state is replayed at its first call, and leaves memory when the group is
- * idle. Thread-safe.
+ * The entry point of this package, like Kafka's group coordinator: it has a {@link PartitionClaims} for each group in each partition that this server writes,
+ * and runs their background work. A group is loaded from its records at its first call, and unloaded when it is idle. Thread-safe.
  */
 public final class ClaimCoordinator implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ClaimCoordinator.class);
@@ -39,7 +39,7 @@ public final class ClaimCoordinator implements AutoCloseable {
         this.memory = new ClaimMemory(environment.memoryBytes());
     }
 
-    /** From now on leases end and dead letters move also while nobody calls. */
+    /** Starts the background work, which ends leases and moves dead letters even if nobody calls. */
     public void start() {
         ticks.start(TICK);
     }
@@ -88,7 +88,7 @@ public final class ClaimCoordinator implements AutoCloseable {
         return old.isUnloaded() && groups.replace(key, old, fresh) ? fresh : null;
     }
 
-    /** Each on its own thread, so that a dead letter topic that is slow holds up no other group. */
+    /** Each group ticks on its own thread, so that a slow dead letter topic holds up no other group. */
     private void tickInBackground() {
         groups.forEach((key, claims) -> {
             if (claims.needsTick() && ticking.add(claims)) {
@@ -120,7 +120,7 @@ public final class ClaimCoordinator implements AutoCloseable {
         }
     }
 
-    /** Call before the offsets are closed. A group that is left out waits for its longest lease, if the machine restarts before the server does. */
+    /** Call before the offsets are closed. A group that cannot record its clean stop is suspended after a reboot; see {@link CrashGuard}. */
     @Override
     public void close() {
         closed = true;

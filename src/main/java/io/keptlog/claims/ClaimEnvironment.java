@@ -9,12 +9,12 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What all groups of a server share.
+ * The dependencies and settings that all groups of a server share.
  *
  * @param actions asked for at each use, because the services behind it are built after the stores
  * @param random for the calling thread
  * @param bootId differs after each start of the machine; empty if it is unknown. Null in a cluster, where no claim is answered before the ack quorum has it
- * @param memoryBytes heap for the windows and claims of all groups
+ * @param memoryBytes heap for the jobs and claims of all groups
  * @param writeTimeout for writes that no request waits for
  */
 public record ClaimEnvironment(

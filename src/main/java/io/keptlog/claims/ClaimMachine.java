@@ -26,17 +26,18 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The rules of claims for one group in one partition. It does no I/O and reads no clock: its owner calls {@link #advance} before each step, tells its
- * {@link #intake} what the log holds, and stores its {@link #changes} before it answers. A call that throws has changed nothing. Not thread-safe.
+ * The state machine of one group in one partition, with the rules for claims: granting, acknowledging, releasing and extending them, and ending their leases.
+ * It does no I/O and reads no clock. Its caller calls {@link #advance} before each step, tells its {@link #intake} what the log holds, and stores its
+ * {@link #changes} before it answers. A call that throws has changed nothing. Not thread-safe.
  */
 final class ClaimMachine {
     static final int OPEN_CLAIMS_MAX = 1_000;
-    /** The leases of replayed claims begin with the first call of a worker, or else after this time. So no worker loses its claim to a closed port. */
+    /** After a restart, leases begin with the first call of a worker, or else after this time. So they do not run out while the server is still starting. */
     static final long LEASES_BEGIN_MILLIS = 60_000;
 
     private static final String REASON_NOT_KEPT = "the reason was not kept, because memory was short";
     private static final double JITTER = 0.2;
-    /** If the two clocks part by more than this between two steps, somebody has set the wall clock. */
+    /** If the two clocks drift apart by more than this between two steps, somebody has set the wall clock. */
     private static final long CLOCK_SET_MILLIS = 1_000;
 
     final PendingChanges changes;
@@ -56,7 +57,7 @@ final class ClaimMachine {
 
     /**
      * @param jobsFormat as for {@link PendingChanges}
-     * @param bootId of this machine, empty if it is unknown; null if no claim is answered before it is on record for good
+     * @param bootId as for {@link ClaimEnvironment}
      */
     ClaimMachine(
             ClaimState state,
@@ -118,7 +119,7 @@ final class ClaimMachine {
         state.claims.forgetOld(now.millis());
     }
 
-    /** Prefetched jobs may never have begun, so this delivery counts for none of them. If one has killed the worker, it does so again alone. */
+    /** Prefetched jobs may never have begun, so this delivery counts for none of them. They come again one by one, which finds the job that killed the worker. */
     private void expire(Claim claim) {
         List<Job> jobs = transitions.leasedBy(claim);
         if (claim.status() == Claim.Status.PREFETCHED) {
@@ -134,7 +135,7 @@ final class ClaimMachine {
         changes.make(new Change.Ended(claim.token()));
     }
 
-    /** Workers can reach the group. */
+    /** Call when a worker has reached the group. See {@link #LEASES_BEGIN_MILLIS}. */
     void beginReplayedLeases() {
         if (now.millis() < leasesBeginMillis) {
             state.claims.beginLeases(now.millis());
@@ -142,7 +143,7 @@ final class ClaimMachine {
         leasesBeginMillis = 0;
     }
 
-    /** When something can become claimable without a call or an append. */
+    /** The next time, on the monotonic clock, at which a job can become ready without a call or an append. */
     long nextEventMillis() {
         long dueMillis = window.nextDueMillis() == Long.MAX_VALUE ? 0 : window.nextDueMillis();
         long wallToMonotonic = now.millis() - now.wallMillis();
@@ -190,7 +191,7 @@ final class ClaimMachine {
         return window.pick(wanted, this::comesAlone);
     }
 
-    /** Also the last delivery comes alone, so that a batch that fails again and again leaves only its bad job as a dead letter. */
+    /** A last delivery comes alone too, so that a batch that fails again and again leaves only its bad job as a dead letter. */
     private boolean comesAlone(Job job) {
         return job.alone || (job.deliveries > 0 && job.deliveries + 1 >= options.maxDeliveries());
     }
@@ -233,7 +234,7 @@ final class ClaimMachine {
                 leaseExpired || !copies.isEmpty() ? new Grant.Past(leaseExpired, copies) : null);
     }
 
-    // --- what a worker says ---
+    // --- acknowledging, extending and releasing ---
 
     /** The log must be read up to this offset before the claim is acknowledged or released. Only records of an earlier format lack keys. */
     long keysNeededUpTo(long token) {
@@ -241,8 +242,9 @@ final class ClaimMachine {
         if (claim == null || options.order() == GroupOptions.Order.NONE || window.count(JobCategory.UNREAD) == 0) {
             return 0;
         }
-        boolean unread =
-                Arrays.stream(claim.offsets().toArray()).mapToObj(window::get).anyMatch(job -> job != null && !job.read);
+        boolean unread = Arrays.stream(claim.offsets().toArray())
+                .mapToObj(window::get)
+                .anyMatch(job -> job != null && !job.read);
         return unread ? claim.offsets().end() : 0;
     }
 
@@ -261,13 +263,13 @@ final class ClaimMachine {
         Claim claim = find(call.token(), call.userId());
         OffsetRanges named = call.offsets() != null ? named(claim, call.offsets()) : unreleased(claim);
         long[] offsets = named.toArray();
-        var news = new ArrayList<Job>(offsets.length);
+        var unfinished = new ArrayList<Job>(offsets.length);
         for (long offset : offsets) {
             Job job = window.get(offset);
             if (job == null || job.phase == Phase.MOVED) {
                 continue;
             }
-            news.add(job);
+            unfinished.add(job);
             if (job.mark != claim.mark()) {
                 throw expired("Message " + offset
                         + " was claimed again after this claim had lost it. Nothing was acknowledged.");
@@ -280,16 +282,17 @@ final class ClaimMachine {
                         "offsets");
             }
         }
-        if (!news.isEmpty()) {
-            changes.make(new Change.Finished(news.size() == offsets.length ? named : OffsetRanges.of(news.stream())));
-            transitions.count(news.size(), 0);
+        if (!unfinished.isEmpty()) {
+            changes.make(new Change.Finished(
+                    unfinished.size() == offsets.length ? named : OffsetRanges.of(unfinished.stream())));
+            transitions.count(unfinished.size(), 0);
             transitions.resetConsecutiveDead();
             transitions.endIfEmpty(claim);
         }
         return offsets.length;
     }
 
-    /** A worker that releases its failures and then acknowledges the rest must not finish those when no rest is left. */
+    /** Workers release their failures and then acknowledge the rest. If all have failed, that acknowledgement must not finish them. */
     private OffsetRanges unreleased(Claim claim) {
         OffsetRanges rest = claim.released().isEmpty()
                 ? claim.offsets()
@@ -364,7 +367,7 @@ final class ClaimMachine {
                 job, counts ? job.deliveries : job.deliveries - 1, job.alone, delayMillis, reason(call, "", true));
     }
 
-    /** @param stays whether the job cannot be given up for memory. A million reasons that differ would take more than all else */
+    /** @param stays whether the job can never be evicted. Its reason is dropped when memory is short, because reasons can take more heap than the jobs */
     private String reason(ClaimCall.Release call, String otherwise, boolean stays) {
         String reason = call.reason();
         return reason == null ? otherwise : stays && intake.isMemoryShort() ? REASON_NOT_KEPT : reason;

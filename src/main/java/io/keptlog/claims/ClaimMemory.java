@@ -6,11 +6,11 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * The heap that all groups of a server share, by estimate. When it gets short, the largest groups first stop growing and then give some up, so that the
- * rest stays for the small ones. Thread-safe.
+ * The heap budget that all groups of a server share, by estimate. When it gets short, the largest groups first stop growing and then evict jobs, so that the
+ * small ones keep working. Thread-safe.
  */
 final class ClaimMemory {
-    /** For a group in a partition, with a thread that waits for work. */
+    /** The fixed cost of a group in a partition, including a thread that waits for work. */
     static final int GROUP_BYTES = 4 << 10;
 
     private static final double LARGEST_STOP_AT = 0.8;
@@ -52,12 +52,12 @@ final class ClaimMemory {
         sums.merge(key, amount, (before, more) -> before + more == 0 ? null : before + more);
     }
 
-    /** No topic can fill the memory with its number of groups alone. */
+    /** One topic may use at most half of the budget for the fixed costs of its groups. */
     boolean hasRoomForAGroup(Owner owner) {
         return usedBytes.get() < maxBytes && groupsByTopic.getOrDefault(owner.topic(), 0L) * GROUP_BYTES < maxBytes / 2;
     }
 
-    /** Whether there is enough to read ahead for somebody who only looks. */
+    /** Whether there is enough memory to read ahead only for the sake of counts. */
     boolean hasRoomToReadAhead() {
         return usedBytes.get() < maxBytes / 3 * 2;
     }

@@ -18,8 +18,8 @@ import java.util.function.Function;
 import java.util.stream.LongStream;
 
 /**
- * What a group has done in one partition. Everything that must outlast a restart changes only by {@link #apply}, so a replay of the same changes leads to
- * the same state. Not thread-safe.
+ * The durable state of one group in one partition: its unfinished jobs, its claims and its counters. It changes only through {@link #apply}, so replaying the
+ * stored changes after a restart rebuilds it. Not thread-safe.
  */
 final class ClaimState {
     /** If a record is dated further ahead than this, the wall clock was set back since. */
@@ -38,7 +38,7 @@ final class ClaimState {
         this.window = new Window(order, startOffset);
     }
 
-    /** Open claims run their whole lease again. Pauses and schedules end when they would have ended. */
+    /** Open claims run their whole lease again. Back-offs and schedules end when they would have ended. */
     static ClaimState replay(List<ClaimRecord> records, Order order, Now now) {
         var state = new ClaimState(order, records.getFirst().offset() + 1);
         Window window = state.window;
@@ -56,7 +56,7 @@ final class ClaimState {
             }
         }
         for (ClaimRecord record : records) {
-            // Later pages belong to a snapshot that was cut short, and say nothing new.
+            // Later pages belong to a snapshot that a crash has cut short, so they are ignored.
             if (JobCodec.isPage(record.body())) {
                 continue;
             }
@@ -64,7 +64,7 @@ final class ClaimState {
             if (!body.changes().isEmpty()) {
                 state.clockSetBack = body.wallMillis() - now.wallMillis() > AHEAD_MAX_MILLIS;
             }
-            // If the clock was set back, a pause still lasts no longer than its length.
+            // If the clock was set back, a back-off must not get longer by that.
             var then = new Now(now.millis(), Math.min(now.wallMillis(), body.wallMillis()));
             body.changes().forEach(change -> state.apply(change, then));
             if (record.end() < window.endOffset()) {
@@ -154,7 +154,7 @@ final class ClaimState {
 
     private void transition(Transition change, long wallMillis) {
         window.extendTo(change.offsets().end());
-        boolean paused = change.delayMillis() > 0;
+        boolean delayed = change.delayMillis() > 0;
         for (long offset : change.offsets().toArray()) {
             if (window.get(offset) != null) {
                 window.update(offset, job -> {
@@ -163,7 +163,7 @@ final class ClaimState {
                     job.alone = change.alone();
                     job.mark = change.mark();
                     // One more, because the clock is rounded down.
-                    job.dueMillis = paused ? wallMillis + change.delayMillis() + 1 : 0;
+                    job.dueMillis = delayed ? wallMillis + change.delayMillis() + 1 : 0;
                     job.reason = change.reason();
                 });
             }
@@ -183,7 +183,7 @@ final class ClaimState {
         }
     }
 
-    /** Changes that lead from the pages of the window to this state, and that leave this state as it is. */
+    /** The part of a snapshot that follows the pages of the window. Applying it to this state changes nothing. */
     List<Change> snapshotBesidesPages() {
         var changes = new ArrayList<Change>(
                 List.of(guard, counts, totals, new Change.Unread(window.endOffset(), delayMillis)));
@@ -191,11 +191,13 @@ final class ClaimState {
         return changes;
     }
 
-    /** The same from the floor alone, as brokers read it that do not know {@link io.keptlog.storage.Format#JOBS}. */
+    /** A whole snapshot without pages, for brokers that do not know {@link io.keptlog.storage.Format#JOBS}. */
     List<Change> snapshotOfEarlierFormat(long wallMillis) {
         var finished = LongStream.builder();
         long from = window.startOffset();
-        for (Job job = window.next(JobCategory.ALL, 0); job != null; job = window.next(JobCategory.ALL, job.offset + 1)) {
+        for (Job job = window.next(JobCategory.ALL, 0);
+                job != null;
+                job = window.next(JobCategory.ALL, job.offset + 1)) {
             if (job.offset > from) {
                 finished.add(from).add(job.offset);
             }
@@ -223,16 +225,16 @@ final class ClaimState {
     }
 
     /**
-     * One change for all jobs that get the same condition.
+     * Combines the transitions of single jobs into one change for all that are alike.
      *
-     * @param condition its offsets are {@link OffsetRanges#NONE}
+     * @param target its offsets are {@link OffsetRanges#NONE}
      */
-    static List<Transition> transitions(List<Job> jobs, Function<Job, Transition> condition) {
+    static List<Transition> transitions(List<Job> jobs, Function<Job, Transition> target) {
         var alike = new LinkedHashMap<Transition, LongStream.Builder>();
         Transition last = null;
         LongStream.Builder ofLast = LongStream.builder();
         for (Job job : jobs) {
-            Transition next = condition.apply(job);
+            Transition next = target.apply(job);
             if (!next.equals(last)) {
                 last = next;
                 ofLast = alike.computeIfAbsent(next, c -> LongStream.builder());

@@ -12,11 +12,11 @@ import org.jspecify.annotations.Nullable;
 
 /** The open claims of a group in one partition with their leases, and the claims that ended a short while ago. Not thread-safe. */
 final class ClaimTable {
-    /** So long a worker can repeat an acknowledgement whose reply it has lost. */
+    /** A worker can repeat an acknowledgement for this long, in case it has lost the reply. */
     static final long ENDED_KEPT_MILLIS = 5 * 60_000;
 
     private static final int ENDED_MAX = 10_000;
-    /** Fewer claims are remembered if their offsets are scattered: a run takes 16 bytes. */
+    /** Fewer claims are remembered if their offsets are scattered: a range takes 16 bytes. */
     private static final int ENDED_RANGES_MAX = 200_000;
 
     private static final int CLAIM_BYTES = 200;

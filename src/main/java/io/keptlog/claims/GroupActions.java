@@ -9,7 +9,10 @@ import io.keptlog.storage.PartitionLog;
 import java.util.List;
 import java.util.Optional;
 
-/** What a group does outside its partition. All calls may wait for a disk or for other brokers, and are repeated after a failure. */
+/**
+ * What a group needs from the services above it: writing to its dead letter topic, and pausing itself in the catalog. Every call may wait for a disk or for other
+ * brokers, and is repeated after a failure.
+ */
 public interface GroupActions {
     /**
      * Copies the first of these messages, at least one, to the group's dead letter topic. The copies are persisted when this returns.

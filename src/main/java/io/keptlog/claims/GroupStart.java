@@ -5,7 +5,7 @@ import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.storage.PartitionLog;
 
-/** Where a group without a stored offset begins in a partition. */
+/** Finds the offset at which a group begins in a partition where it has stored none, like Kafka's {@code auto.offset.reset}. */
 public final class GroupStart {
     private GroupStart() {}
 

@@ -5,15 +5,16 @@ import io.keptlog.domain.claims.DeadLetterCopy;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a group knows of a message that it has not finished. Most jobs exist only as packed bytes in {@link JobPages}, so an object is valid until the next
- * change of its {@link Window}, and is told from another by its offset. Only the window writes it.
+ * One message that a group has not finished, with its phase, its count of deliveries and its place among the jobs of its key. It has no payload. Most jobs exist
+ * only as packed bytes in {@link JobPages}, so an object is valid only until the next change of its {@link Window}; compare jobs by offset. Only the window
+ * writes the fields.
  */
 final class Job {
     /** The key of a job that waits for no other. */
     static final long NO_KEY = 0;
 
     static final int KEY_BYTES = 7;
-    /** In place of an offset. */
+    /** Stands for no offset. */
     static final long NONE = -1;
     /** In place of the mark of a claim, after an operator has retried the job. */
     static final int BY_OPERATOR = 1;
@@ -29,9 +30,9 @@ final class Job {
     int deliveries;
     /** Whether it must have its claim to itself. */
     boolean alone;
-    /** The mark of its last claim; 0 if nobody has touched it. */
+    /** The {@link Change.Claim#mark} of its last claim; 0 if it was never delivered or retried. */
     int mark;
-    /** The Unix time at which its pause or its schedule ends or has ended; 0 if it had none. */
+    /** The Unix time at which its back-off or its schedule ends or has ended; 0 if it had none. */
     long dueMillis;
     /** Why it last failed; else empty. */
     String reason = "";
@@ -45,7 +46,7 @@ final class Job {
     long after = NONE;
     // Only the first job of a chain that has others keeps these three.
     long last = NONE;
-    /** Later jobs that are waiting or paused. */
+    /** Later jobs that are waiting or in back-off. */
     int followers;
     /** Of these, the ones that are not retrying themselves. */
     int untriedFollowers;

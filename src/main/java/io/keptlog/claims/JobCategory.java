@@ -3,11 +3,15 @@ package io.keptlog.claims;
 
 import java.util.List;
 
-/** The kinds of jobs that {@link JobPages} counts and finds without unpacking the pages that have none. A job can be of several. */
+/**
+ * The secondary indexes of a {@link Window}. Each page counts its jobs by category, so counts and searches skip the pages that have none. A job can be in several.
+ * Categories are derived from a job's fields, and are not stored.
+ */
 enum JobCategory {
     ALL,
-    /** Holds back the group's stored offset. */
+    /** Was never moved to the dead letter topic, so it holds back the group's stored offset. */
     IN_PARTITION,
+    /** Its key, size and time must still be read from the log. */
     UNREAD,
     /** Can be claimed now. */
     READY,
@@ -37,7 +41,7 @@ enum JobCategory {
         return 1 << index();
     }
 
-    /** The {@link #bit}s of all kinds that the job is of. */
+    /** The {@link #bit}s of all categories of the job. */
     static int of(Job job) {
         int bits = ALL.bit() | (job.read ? 0 : UNREAD.bit()) | (job.isRetrying() ? RETRYING.bit() : 0);
         if (job.copy == null) {

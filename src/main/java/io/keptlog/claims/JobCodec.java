@@ -24,9 +24,9 @@ import java.util.Map;
  * due        difference
  * chain      before, after: difference from the job's offset, 0 for none; the first of a chain adds last, followers, untried followers
  * size       of the payload; absent if it is that of the previous job
- * delivered  deliveries, claim (4 bytes)
+ * delivered  deliveries, mark (4 bytes)
  * reason     its number on this page; a new one adds how many characters it shares with the one before, and the rest
- * copy       number of its place on this page; a new one adds topic, partition and incarnation; then the offset as a difference
+ * copy       number of its partition on this page; a new one adds topic, partition and incarnation; then the offset as a difference
  * </pre>
  */
 final class JobCodec {

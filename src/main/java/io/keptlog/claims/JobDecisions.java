@@ -34,9 +34,9 @@ final class JobDecisions {
     }
 
     /**
-     * The first of these dead letters are copied or skipped. One that an operator has meanwhile retried stays.
+     * Records that dead letters were copied or skipped, except for any that an operator has retried meanwhile.
      *
-     * @param copies for each of them; empty if it was skipped or gone
+     * @param copies for the first of the letters; empty if one was skipped or gone
      */
     void moved(List<DeadLetter> letters, List<Optional<DeadLetterCopy>> copies) {
         var finished = new ArrayList<Job>();
@@ -111,7 +111,8 @@ final class JobDecisions {
                 transitions.returnSuccessors(claim, List.of(), List.of(job));
             }
         }
-        // One change for each run of like jobs, because a replay must queue the jobs of a key in this order too.
+        // One change for each run of jobs with the same result, because a replay must queue the jobs of a key in this
+        // order too.
         int from = 0;
         for (int to = 1; to <= jobs.size(); to++) {
             Transition first = retried(jobs.get(from), alone);

@@ -18,17 +18,17 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Reads a partition's log for a {@link ClaimMachine}, only as far ahead as a call needs it. */
+/** Reads the keys, sizes and times of messages from the partition's log and gives them to {@link JobIntake}, only as far ahead as a call needs. Use it inside a step. */
 final class JobFetcher {
     private static final Logger LOG = LoggerFactory.getLogger(JobFetcher.class);
     private static final HashFunction KEY_HASH = Hashing.farmHashFingerprint64();
-    private static final int STEP_MESSAGES = 512;
-    private static final long STEP_BYTES = 1 << 20;
-    /** A claim that has some messages reads no further for more than this. */
-    private static final int STEPS_TO_FILL_MAX = 16;
+    private static final int FETCH_MESSAGES = 512;
+    private static final long FETCH_BYTES = 1 << 20;
+    /** A claim that already has some messages makes at most this many reads to find more. */
+    private static final int FETCHES_TO_FILL_MAX = 16;
 
     /** One call reads no longer than this, so that the group's other calls get their turn and its record stays small. */
-    private static final int CALL_STEPS_MAX = 64;
+    private static final int CALL_FETCHES_MAX = 64;
 
     private static final int CALL_MAX_MILLIS = 50;
 
@@ -46,7 +46,7 @@ final class JobFetcher {
                 : (KEY_HASH.hashBytes(key).asLong() >>> (Long.SIZE - Job.KEY_BYTES * Byte.SIZE)) | 1;
     }
 
-    /** The jobs for one claim. Reads on until it is full, or the log or the room is at its end. Null if it has found none yet, and must be called again. */
+    /** Picks the jobs for one claim, and reads until the claim is full, the log ends or a limit is reached. Null means that it must be called again. */
     @Nullable
     List<Job> pick(ClaimMachine machine, Window.PickRequest wanted) {
         if (!machine.mayClaim()) {
@@ -54,14 +54,14 @@ final class JobFetcher {
         }
         var turn = Deadline.inMillis(CALL_MAX_MILLIS);
         Window.Pick pick = pickUndeleted(machine, wanted);
-        for (int steps = 0; !pick.full() && (pick.jobs().isEmpty() || steps < STEPS_TO_FILL_MAX); steps++) {
-            if (pick.jobs().isEmpty() && steps > 0 && (steps >= CALL_STEPS_MAX || turn.passed())) {
+        for (int fetches = 0; !pick.full() && (pick.jobs().isEmpty() || fetches < FETCHES_TO_FILL_MAX); fetches++) {
+            if (pick.jobs().isEmpty() && fetches > 0 && (fetches >= CALL_FETCHES_MAX || turn.passed())) {
                 return null;
             }
             try {
-                // Each step is followed by a new pick, so a large claim takes large steps.
+                // Each fetch is followed by a new pick, so a large claim makes large fetches.
                 if (!machine.intake.readingCanHelp()
-                        || !step(machine, withinRoom(machine, Math.max(STEP_MESSAGES, wanted.maxMessages())))) {
+                        || !fetch(machine, withinRoom(machine, Math.max(FETCH_MESSAGES, wanted.maxMessages())))) {
                     break;
                 }
             } catch (KeptlogException e) {
@@ -76,18 +76,18 @@ final class JobFetcher {
         return pick.jobs();
     }
 
-    /** Reads for somebody who looks at the group. Returns whether it must be called again. */
+    /** Reads ahead for an operator's call. Returns whether it must be called again. */
     boolean readAhead(ClaimMachine machine, BooleanSupplier wanted) {
         var turn = Deadline.inMillis(CALL_MAX_MILLIS);
-        for (int steps = 0; steps == 0 || (steps < CALL_STEPS_MAX && !turn.passed()); steps++) {
-            if (!wanted.getAsBoolean() || !step(machine, withinRoom(machine, STEP_MESSAGES))) {
+        for (int fetches = 0; fetches == 0 || (fetches < CALL_FETCHES_MAX && !turn.passed()); fetches++) {
+            if (!wanted.getAsBoolean() || !fetch(machine, withinRoom(machine, FETCH_MESSAGES))) {
                 return false;
             }
         }
         return true;
     }
 
-    /** Passes the messages that were deleted after they had entered the window. */
+    /** Picks jobs, and counts those as lost whose messages were deleted after they had entered the window. */
     private Window.Pick pickUndeleted(ClaimMachine machine, Window.PickRequest wanted) {
         Window.Pick pick = machine.pick(wanted);
         for (Job deleted = firstDeleted(pick); deleted != null; deleted = firstDeleted(pick)) {
@@ -129,7 +129,7 @@ final class JobFetcher {
     /** Reads the keys of the delivered messages before this offset, which records of an earlier format do not have. */
     void catchUp(ClaimMachine machine, long end, Deadline deadline) {
         while (end > 0 && machine.intake.nextOffset() < end) {
-            if (deadline.passed() || !step(machine, STEP_MESSAGES)) {
+            if (deadline.passed() || !fetch(machine, FETCH_MESSAGES)) {
                 throw stillReading();
             }
         }
@@ -146,14 +146,14 @@ final class JobFetcher {
         return Math.min(machine.intake.room(), messages);
     }
 
-    /** @return whether the machine has learned anything */
-    private boolean step(ClaimMachine machine, int messages) {
+    /** @return whether any message or gap was found */
+    private boolean fetch(ClaimMachine machine, int messages) {
         if (messages == 0) {
             return false;
         }
         long from = machine.intake.nextOffset();
         var jobs = new ArrayList<Job>();
-        try (Slice slice = log.read(from, messages, STEP_BYTES, Visibility.TOPIC)) {
+        try (Slice slice = log.read(from, messages, FETCH_BYTES, Visibility.TOPIC)) {
             Slice.Gap gap = slice.gap();
             if (gap != null) {
                 missing(machine, gap);

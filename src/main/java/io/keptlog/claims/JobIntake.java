@@ -12,13 +12,16 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** How messages of the log become jobs of a {@link ClaimMachine}, how many may, and what happens to those that the log has lost. Not thread-safe. */
+/**
+ * The rules by which messages of the log become jobs: when they are due, how many a group may hold, which ones it evicts, and how messages count that were
+ * deleted too early. It does no I/O; {@link JobFetcher} reads for it. Part of {@link ClaimMachine}. Not thread-safe.
+ */
 final class JobIntake {
     /** Unfinished jobs that a group keeps in one partition. At this limit, new messages wait and the others go on. */
     static final int JOBS_MAX = 20_000_000;
     /** A group can always have this many, however short the memory is, besides its moved dead letters. */
     static final int JOBS_MIN = 128;
-    /** For brokers of an earlier release, which keep an object for each; and where no later job can overtake. */
+    /** The limit while brokers of an earlier release, which keep an object for each job, could take over. With the order {@code partition}, reading also stops here. */
     static final int JOBS_MAX_SMALL = 100_000;
 
     private static final int GAPS_MAX = 100;
@@ -108,7 +111,7 @@ final class JobIntake {
                 - readJobs();
     }
 
-    /** Whether reading on can find something to claim. */
+    /** Whether reading further can find a job that is ready. */
     boolean readingCanHelp() {
         return !restIsDelayed()
                 && (options.order() != GroupOptions.Order.PARTITION
@@ -139,7 +142,7 @@ final class JobIntake {
             // One more, because the clock is rounded down.
             delayedUntilMillis = appendMillis + options.delayMillis() + 1;
         }
-        // Also a message with a wrong date waits for those before it, or it would pass them in its key.
+        // A message with a wrong date must still wait for those before it, or it would overtake them.
         long dueMillis = Math.max(deliverAtMillis, delayedUntilMillis);
         var job = new Job(offset);
         job.read = true;
@@ -207,7 +210,7 @@ final class JobIntake {
         changes.make(new Counts(counts.deadLetters(), counts.consecutiveDead(), counts.lost() + count));
     }
 
-    /** Some of the jobs before the end of the gap that wait for a claim, as gaps of their own. Those that a worker has are left to it. */
+    /** The deleted ranges of waiting jobs before the end of the gap, or the first of them. Running jobs and dead letters are left out. */
     List<Gap> waitingBefore(Gap gap) {
         OffsetRanges gone = OffsetRanges.of(window.all(JobCategory.IN_PARTITION, 0)
                 .takeWhile(job -> job.offset < gap.toOffset())
@@ -252,9 +255,9 @@ final class JobIntake {
         return taken;
     }
 
-    // --- making room ---
+    // --- eviction ---
 
-    /** The jobs that could be read again: about those that nobody has touched. */
+    /** About how many jobs were never delivered, and so could be evicted and read again. */
     int rereadable() {
         return readJobs()
                 - Stream.of(
@@ -267,7 +270,7 @@ final class JobIntake {
                         .sum();
     }
 
-    /** Forgets what the log has said of the newest quarter of the untouched jobs, if there are any. They are read again when there is room. */
+    /** Evicts the newest quarter of the jobs that were never delivered, if there are any. They are read again when there is room. */
     boolean evictNewest() {
         Job first = window.all(JobCategory.ALL, 0)
                 .filter(job -> job.read && job.mark == 0)
@@ -290,7 +293,7 @@ final class JobIntake {
         return memoryShort;
     }
 
-    /** @return how many of the oldest were forgotten; their copies stay */
+    /** Forgets the oldest moved dead letters, and returns how many. Their copies stay. */
     int forgetOldestMoved() {
         List<Job> oldest = window.all(JobCategory.MOVED, 0)
                 .limit(Math.clamp(window.count(JobCategory.MOVED) / 4, 1, 10 * AT_ONCE_MAX))

@@ -15,8 +15,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The jobs of a group in one partition, by offset. Only the pages that were used last are objects; all others are packed, whatever their jobs wait for. So
- * a parked job takes a few bytes, and no time. Not thread-safe.
+ * The memory layout of a {@link Window}: jobs by offset, in {@link Page}s. Only the most recently used pages hold objects, and the others are packed into
+ * bytes, so a job that waits takes little heap and no time. Not thread-safe.
  *
  * <p>A job may be changed after {@link #edit}, until the next call of a method other than {@link #get}, {@link #edit} and {@link #append}.
  */
@@ -107,7 +107,7 @@ final class JobPages {
         return next(JobCategory.ALL, offset);
     }
 
-    /** The first job of this kind at or after this offset. */
+    /** The first job of this category at or after this offset. */
     @Nullable
     Job next(JobCategory category, long offset) {
         trim();
@@ -172,7 +172,7 @@ final class JobPages {
         return byDue.isEmpty() ? Long.MAX_VALUE : byDue.first().summary.nextDueMillis();
     }
 
-    /** A view, for their summaries. */
+    /** The pages that have jobs of this category. Use only their summaries. */
     Collection<Page> having(JobCategory category) {
         refresh();
         return having.get(category.index()).values();
@@ -258,7 +258,7 @@ final class JobPages {
         }
     }
 
-    /** A page that has lost jobs joins the one before it, so that scattered jobs fill their pages too. */
+    /** Merges a page into the one before it if both fit, so that scattered jobs do not leave many small pages. */
     private void close(Page page) {
         Page closing = page;
         Map.Entry<Long, Page> lower = pages.lowerEntry(page.from);

@@ -12,7 +12,7 @@ import java.util.Objects;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** Finds the jobs that an operator has chosen, in steps that are short enough to run between the calls of workers. Changes nothing. */
+/** Finds jobs by state, key, reason or offset, for an operator's list or decision. One search is short, so that workers get their turn in between. Changes nothing. */
 final class JobSearch {
     private static final long STEP_NANOS = 20_000_000;
     private static final int CLOCK_EVERY = 256;

@@ -68,7 +68,7 @@ final class JobTransitions {
         }
     }
 
-    /** Takes the later jobs of the same keys from the claim, uncounted: they must wait for those that come again. */
+    /** Takes the later jobs of the same keys out of the claim without counting their delivery, because they must wait for those that come again. */
     void returnSuccessors(Claim claim, List<Job> released, List<Job> comingAgain) {
         var visited = new HashSet<Long>();
         var successors = new TreeMap<Long, Job>();
@@ -92,7 +92,7 @@ final class JobTransitions {
     }
 
     List<Job> leasedBy(Claim claim) {
-        var held = new ArrayList<Job>();
+        var jobs = new ArrayList<Job>();
         OffsetRanges offsets = claim.offsets();
         for (int range = 0; range < offsets.ranges(); range++) {
             long to = offsets.to(range);
@@ -100,11 +100,11 @@ final class JobTransitions {
                     job != null && job.offset < to;
                     job = job.offset + 1 < to ? window.next(JobCategory.ALL, job.offset + 1) : null) {
                 if (holds(claim, job)) {
-                    held.add(job);
+                    jobs.add(job);
                 }
             }
         }
-        return held;
+        return jobs;
     }
 
     private static boolean holds(Claim claim, Job job) {

@@ -4,8 +4,8 @@ package io.keptlog.claims;
 import java.util.function.LongPredicate;
 
 /**
- * Finds the first job of each key, in eight bytes a key: a slot has 28 bits of the key and the lowest 36 bits of the job's offset. The caller tells keys with
- * the same bits apart by looking at the job. Open addressing with linear probing. Not thread-safe.
+ * A hash index from each key to the first job of its chain, in eight bytes a key: a slot has 28 bits of the key and the lowest 36 bits of the job's offset. The
+ * caller tells keys with the same bits apart by looking at the job. Open addressing with linear probing. Not thread-safe.
  */
 final class KeyIndex {
     private static final int OFFSET_BITS = 36;

@@ -6,11 +6,11 @@ import java.util.function.LongPredicate;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
-/** An immutable set of offsets, kept as runs of consecutive ones. */
+/** An immutable set of offsets, kept as ranges of consecutive ones. */
 final class OffsetRanges {
     static final OffsetRanges NONE = new OffsetRanges(new long[0]);
 
-    /** First offset and exclusive end of each run, ascending. */
+    /** First offset and exclusive end of each range, ascending. */
     private final long[] bounds;
 
     OffsetRanges(long[] bounds) {

@@ -36,8 +36,8 @@ final class Page {
      * @param held jobs, on any page, that the jobs of this one hold back
      * @param followersMax of the longest chain that begins here
      * @param nextDueMillis {@link Long#MAX_VALUE} if no job waits for its time
-     * @param firstInPartition the offset of the first job of that category
-     * @param oldestCopies the lowest offset of a copy in each place
+     * @param firstInPartition the offset of the first job that was never moved
+     * @param oldestCopies the lowest offset of a copy in each partition of a dead letter topic
      */
     record Summary(
             short[] counts,
@@ -111,7 +111,7 @@ final class Page {
         return packed;
     }
 
-    /** Heap of the packed bytes that nobody else counts. */
+    /** The size of the packed bytes, unless they are already counted as a stored record. */
     int ownBytes() {
         return packed == null || stored ? 0 : packed.length;
     }

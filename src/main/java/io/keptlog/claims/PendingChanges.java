@@ -4,7 +4,7 @@ package io.keptlog.claims;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Applies a group's changes to its state at once, and keeps them until they are stored. Not thread-safe. */
+/** The write buffer of a {@link ClaimMachine}. It applies each change to the state at once, and keeps it until it is stored. Not thread-safe. */
 final class PendingChanges {
     private static final int CHANGE_BYTES = 64;
     private static final int DERIVED_MAX_BYTES = 256 << 10;
@@ -45,7 +45,7 @@ final class PendingChanges {
         }
     }
 
-    /** False while a crash would lose only a little of what can be derived again. */
+    /** False while all changes are {@link Change.Derived}, and few. */
     boolean mustBeStored() {
         return decided || derivedBytes > DERIVED_MAX_BYTES;
     }

@@ -18,16 +18,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A {@link ClaimMachine} with the records that it was replayed from and that it appends to. After a {@link #store} that did not succeed, the machine is
- * ahead of its records and must be given up. Not thread-safe.
+ * Loads a {@link ClaimMachine} from the group's journal, appends its changes there, and compacts the journal by snapshots. After a {@link #store} that did not
+ * succeed, the machine is ahead of its records and must be discarded. Not thread-safe.
  */
 final class PersistentMachine {
     private static final Logger LOG = LoggerFactory.getLogger(PersistentMachine.class);
-    /** A snapshot follows when the records since the last one are larger than this, and than a part of that snapshot. */
+    /** No snapshot is due before the records since the last one reach this size. */
     private static final int SNAPSHOT_AFTER_BYTES = 64 << 10;
-    /** Beyond this size, that part is a quarter. Up to it, it is the whole. */
+    /** They must also reach the size of the last snapshot up to this limit, and a quarter of that snapshot in any case. */
     private static final int SMALL_SNAPSHOT_BYTES = 1 << 20;
-    /** Or when a replay would take about a second for unpacking and packing pages. */
+    /** A snapshot is also due when a replay would spend about a second on unpacking and packing pages. */
     private static final int SNAPSHOT_AFTER_PACKS = 30_000;
 
     private static final long AFTER_FAILED_SNAPSHOT_MILLIS = 5_000;
@@ -46,7 +46,7 @@ final class PersistentMachine {
     private long bytesSinceSnapshot;
     private long writtenEnd;
     private long guardEnd;
-    /** Whether the records are one snapshot without claims, which another could not improve on. */
+    /** Whether the records are already one snapshot without claims. */
     private boolean compacted;
 
     private boolean snapshotRequested;
@@ -167,13 +167,13 @@ final class PersistentMachine {
                 && (snapshotRequested || ofJobs || bytesSinceSnapshot > Math.max(SNAPSHOT_AFTER_BYTES, allowedBytes));
     }
 
-    /** Stores the changes that wait for another, as a snapshot needs it. Returns false, and fails, like {@link #store}. */
+    /** Stores the pending {@link Change.Derived} changes, which must precede a snapshot. Returns false, and fails, like {@link #store}. */
     boolean flush(Now now, Deadline deadline) {
         List<Change> derived = machine.changes.take();
         return derived.isEmpty() || append(derived, now, deadline);
     }
 
-    /** Replaces the records by a snapshot, if there are any. Call {@link #flush} first. A failure leaves the machine as good as it was. */
+    /** Replaces the records by a snapshot, if there are any. Call {@link #flush} first. The machine stays usable after a failure. */
     void snapshot(Now now, Deadline deadline) {
         if (position.number() == 0) {
             return;
@@ -207,7 +207,7 @@ final class PersistentMachine {
         snapshotNotBeforeMillis = 0;
     }
 
-    /** For an idle group. Writes nothing if it has written nothing since it was last compacted. */
+    /** Replaces the records of an idle group by a snapshot, unless they already are one. */
     void compact(Now now, Deadline deadline) {
         if (!compacted && position.number() > 0 && machine.state().claims.isEmpty() && flush(now, deadline)) {
             snapshot(now, deadline);
@@ -252,7 +252,7 @@ final class PersistentMachine {
         return new Written(writtenEnd, guardEnd, position.offset());
     }
 
-    /** What stays in the store's memory when this object is given up. */
+    /** The size of the records, which the store keeps in memory even after the group is unloaded. */
     long recordBytes() {
         return snapshotBytes + bytesSinceSnapshot;
     }

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-/** Where an unfinished job stands. From every phase a job can be finished, which removes it. The order of the constants is stored. */
+/**
+ * The delivery state of an unfinished job, and the allowed transitions. A job can be finished in every phase, which removes it. The order of the constants is
+ * stored. Users see a {@link io.keptlog.domain.claims.JobState} instead.
+ */
 enum Phase {
     /** Can be claimed as soon as it is the first of its key. */
     WAITING,
@@ -27,7 +30,7 @@ enum Phase {
         return ordinal();
     }
 
-    /** The transitions that workers and operators cause. Time makes a paused or a scheduled job a waiting one. */
+    /** The transitions that workers and operators cause. A timer also turns BACKOFF and SCHEDULED into WAITING. */
     boolean mayBecome(Phase next) {
         return switch (this) {
             case WAITING -> next == RUNNING;

@@ -31,7 +31,11 @@ final class ProgressReport {
                 window.startOffset(),
                 Math.max(
                         0,
-                        window.count(JobCategory.DUE) - deleted + window.count(JobCategory.REDRIVEN) + unseen - delayed),
+                        window.count(JobCategory.DUE)
+                                - deleted
+                                + window.count(JobCategory.REDRIVEN)
+                                + unseen
+                                - delayed),
                 state.claims.openCount(),
                 window.count(JobCategory.RUNNING),
                 window.count(JobCategory.RETRYING),

@@ -19,13 +19,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The unfinished jobs before {@link #end}, and which of them can be claimed. A message before the end that has no job is finished. The jobs of a key form
- * a chain in the order in which they became due, and only the first of a chain is ready. Not thread-safe.
+ * The unfinished jobs of one group in one partition, in the order of their keys; it picks the next ones to hand out. A message before {@link #endOffset} that has
+ * no job here is finished. The jobs of a key form a linked list, their <em>chain</em>, in the order in which they became due. Only the first of a chain is ready.
+ * Not thread-safe.
  */
 final class Window {
     private static final Comparator<Job> BY_OFFSET = (a, b) -> Long.compare(a.offset, b.offset);
     private static final long KEY_OF_PARTITION = 1;
-    /** A prefetch follows a key over so many offsets at most. Beyond that, each job would cost a page and a read of its own. */
+    /** A prefetch follows a key over at most this many offsets. Beyond that, each job would cost a page and a read of its own. */
     private static final int PREFETCH_REACH = 8 * Page.JOBS_MAX;
 
     private final JobPages pages = new JobPages();
@@ -38,7 +39,7 @@ final class Window {
         this.end = start;
     }
 
-    // --- looking ---
+    // --- queries ---
 
     /** The group knows nothing of the messages from this offset on. */
     long endOffset() {
@@ -100,7 +101,7 @@ final class Window {
                 .toList();
     }
 
-    /** The lowest offset of a copy in each place, among the pages that have jobs of this kind. */
+    /** The lowest offset of a copy in each partition of a dead letter topic, among the pages that have jobs of this category. */
     Map<DeadLetterCopy.Partition, Long> oldestCopies(JobCategory category) {
         Map<DeadLetterCopy.Partition, Long> oldest = new HashMap<>();
         pages.having(category)
@@ -167,7 +168,7 @@ final class Window {
         return new Pick(picked, full || picked.size() == maxMessages);
     }
 
-    // --- changing ---
+    // --- updates ---
 
     /** The messages from the end up to this offset become jobs that are not read yet. */
     void extendTo(long offset) {
@@ -177,7 +178,7 @@ final class Window {
         }
     }
 
-    /** Adds what the log says of a message. */
+    /** Adds the key, size and time of a message that was read from the log. */
     void read(Job seen) {
         extendTo(seen.offset + 1);
         Job known = pages.get(seen.offset);
@@ -194,7 +195,7 @@ final class Window {
         }
     }
 
-    /** Forgets what the log has said of the jobs from this offset on that nobody has touched. */
+    /** Forgets the key, size and time of the jobs from this offset on that were never delivered. */
     void unread(long fromOffset) {
         for (Job job = pages.next(fromOffset); job != null; job = pages.next(job.offset + 1)) {
             if (job.mark == 0 && job.read) {
@@ -209,7 +210,7 @@ final class Window {
         }
     }
 
-    /** Ends the pauses and schedules up to this time. Jobs of a key that become due together keep the order of their offsets. */
+    /** Ends the back-offs and schedules up to this time. Jobs of a key that become due together keep the order of their offsets. */
     void wake(long wallMillis) {
         for (long page : pages.pagesDueBy(wallMillis)) {
             for (long offset : pages.offsetsOnPage(page, job -> job.phase.hasTimer() && job.dueMillis <= wallMillis)) {
@@ -218,7 +219,7 @@ final class Window {
         }
     }
 
-    /** For a wall clock that was set: a pause keeps its length. */
+    /** Call after the wall clock was set, so that back-offs keep their length. */
     void shiftTimers(long millis) {
         for (Job job = next(JobCategory.RETRYING, 0); job != null; job = pages.next(job.offset + 1)) {
             if (job.phase == Phase.BACKOFF) {
@@ -269,7 +270,7 @@ final class Window {
         end = Math.max(end, to);
     }
 
-    /** Other messages will get the offsets from this one on. */
+    /** Call after a recovery has truncated the log, because other messages will get the offsets from this one on. */
     void cutAt(long logEnd) {
         finish(logEnd, end, JobCategory.ALL);
         end = logEnd;

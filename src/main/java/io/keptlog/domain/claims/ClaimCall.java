@@ -80,7 +80,7 @@ public sealed interface ClaimCall<R> {
     /** An operator's decision about a dead letter that is still in its partition: pass it, or deliver it again with a new count. */
     record Unblock(long offset, boolean skip) implements Settling {}
 
-    /** Changes no job. A reply may be short, or empty, before the end. */
+    /** Lists jobs, and changes none. A page may be short or empty even if more follow. */
     record ListJobs(JobChoice choice, long fromOffset, int limit) implements ClaimCall<JobPage> {
         @Override
         public Class<JobPage> replyType() {
@@ -111,7 +111,7 @@ public sealed interface ClaimCall<R> {
         }
     }
 
-    /** Returns true as soon as a claim is worth a try, and false at the deadline. */
+    /** Returns true as soon as a job seems to be ready, and false at the deadline. */
     record AwaitWork() implements ClaimCall<Boolean> {
         @Override
         public Class<Boolean> replyType() {

@@ -8,12 +8,12 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The messages that a claim got.
+ * The reply to a claim: the messages that the worker got, and their lease.
  *
  * @param offsets ascending; empty if there was nothing to claim
  * @param deliveries for each offset, how often it was delivered, including this time
  * @param gaps messages that the group found missing since its last claim in this partition
- * @param past null if there is nothing to say, and from a broker of an earlier release
+ * @param past what happened to these messages before; null if nothing special did, and from a broker of an earlier release
  */
 public record Grant(
         long token, long leaseMillis, long[] offsets, int[] deliveries, List<Gap> gaps, @Nullable Past past) {

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param startMicros in a partition without a stored offset, the group starts at this append time; {@link #FIRST} for the oldest message
  * @param delayMillis a message can be claimed this long after its append
  * @param pauseReason why the group has paused itself; null if it runs, or if a user paused it
- * @param pauseAfter the group pauses itself after so many dead letters in a row in one partition; 0 = never
+ * @param pauseAfter the group pauses itself after this many dead letters in a row in one partition; 0 = never
  * @param explicit sorted keys of the options that a client set
  */
 public record GroupOptions(

@@ -5,7 +5,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which jobs of a partition an operator means. A job must meet all conditions that are not null.
+ * A filter for the jobs of a partition. A job must meet all conditions that are not null.
  *
  * @param offsets ascending
  * @param reason a part of the job's reason, in any case

@@ -13,7 +13,7 @@ public record JobPage(List<Listed> jobs, @Nullable Long nextOffset) {
     /**
      * @param dueMillis Unix time; null unless it is scheduled or retrying
      * @param userId who has claimed it; null unless it is running
-     * @param moved whether it is a dead letter that the group has passed
+     * @param moved whether it is a dead letter that went to the dead letter topic
      * @param copy null unless it was ever moved
      */
     public record Listed(

@@ -5,7 +5,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where a group stands in one partition.
+ * The lag of a group in one partition, and the number of its jobs in each state.
  *
  * @param nextOffset the oldest message that is not acknowledged; the stored offset is one less
  * @param lag messages that can be read, are due and are not acknowledged
