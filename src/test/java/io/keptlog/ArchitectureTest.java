@@ -271,7 +271,7 @@ class ArchitectureTest {
                         "io.keptlog.storage.log.LogSegment",
                         "io.keptlog.archive.format.LineageFile",
                         // These write files that nobody else has open yet.
-                        "io.keptlog.archive.restore.SegmentAssembly",
+                        "io.keptlog.archive.restore.SegmentRestorer",
                         "io.keptlog.storage.log.SegmentSpace",
                         "io.keptlog.storage.log.format.PartitionDirectories",
                         "io.keptlog.storage.log.format.CheckpointFile",

@@ -2,8 +2,8 @@
 package io.keptlog.archive;
 
 import com.google.common.base.Suppliers;
-import io.keptlog.archive.CommitBudget.Grant;
-import io.keptlog.archive.Stopping.Stage;
+import io.keptlog.archive.CommitBudget.Quota;
+import io.keptlog.archive.ShutdownState.Stage;
 import io.keptlog.archive.commit.Committer;
 import io.keptlog.archive.commit.FileSource;
 import io.keptlog.archive.commit.RefusedException;
@@ -52,7 +52,7 @@ public final class Archiver implements RunningArchive {
     /** Waiting writers start at most one commit in this time. */
     private static final Duration WAITERS_EVERY = Duration.ofSeconds(1);
 
-    private static final Duration LOOK_EVERY = Duration.ofMillis(50);
+    private static final Duration CHECK_EVERY = Duration.ofMillis(50);
     private static final Duration LAST_COMMIT_WAIT = Duration.ofSeconds(2);
     private static final Duration WARN_EVERY = Duration.ofMinutes(1);
     private static final Duration COUNT_EVERY = Duration.ofMillis(500);
@@ -68,7 +68,7 @@ public final class Archiver implements RunningArchive {
     private final Backlog backlog;
     private final Supplier<Totals> totals;
     private final Thread thread = Thread.ofPlatform().daemon().name("archive").unstarted(this::run);
-    private final Stopping stopping = new Stopping();
+    private final ShutdownState shutdown = new ShutdownState();
 
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
@@ -77,12 +77,12 @@ public final class Archiver implements RunningArchive {
     private final CommitBudget budget;
 
     /** Only a single node writes through these; each broker has its own. */
-    private final TopicShares shares = new TopicShares(this::grant);
+    private final TopicQuotas topicQuotas = new TopicQuotas(this::quota);
 
     /** The last round of the budget that a broker has found crowded. */
-    private volatile long crowdedRound;
+    private volatile long congestedRound;
 
-    private volatile @Nullable Place place;
+    private volatile @Nullable OpenArchive openArchive;
     private volatile Outcome outcome = new Outcome(State.STARTING, null);
 
     /** When the thread began its current step, or its latest upload; null while it pauses. */
@@ -94,7 +94,7 @@ public final class Archiver implements RunningArchive {
     private Deadline quietUntil = Deadline.inNanos(0);
 
     /** What exists once the store has shown that it is an archive. */
-    private record Place(Committer committer, Housekeeper housekeeper, boolean sameDevice) {}
+    private record OpenArchive(Committer committer, Housekeeper housekeeper, boolean sameDevice) {}
 
     /**
      * Of the latest round. {@code STARTING} is only the first state and {@code REFUSED} only the last; the other two can follow each other.
@@ -126,18 +126,18 @@ public final class Archiver implements RunningArchive {
     }
 
     private void run() {
-        for (boolean last = false; !last && !is(State.REFUSED) && !stopping.reached(Stage.CLOSED); ) {
-            last = stopping.reached(Stage.LAST_COMMIT);
+        for (boolean last = false; !last && !is(State.REFUSED) && !shutdown.reached(Stage.CLOSED); ) {
+            last = shutdown.reached(Stage.LAST_COMMIT);
             BooleanSupplier due = nextCommit();
             budget.nextRound();
-            shares.wake();
+            topicQuotas.wake();
             attempt(() -> round(due));
-            Place open = place;
+            OpenArchive open = openArchive;
             if (open != null) {
                 open.housekeeper.startIfDue();
             }
             while (!is(State.REFUSED) && !due.getAsBoolean()) {
-                boolean unused = stopping.await(Stage.LAST_COMMIT, Deadline.in(LOOK_EVERY));
+                boolean unused = shutdown.await(Stage.LAST_COMMIT, Deadline.in(CHECK_EVERY));
             }
         }
         attempt(this::release);
@@ -152,40 +152,40 @@ public final class Archiver implements RunningArchive {
         Deadline regular = Deadline.in(settings.interval());
         Deadline forWaiters = Deadline.in(WAITERS_EVERY);
         long bytes = backlog.appendedBytes();
-        return () -> stopping.reached(Stage.LAST_COMMIT)
+        return () -> shutdown.reached(Stage.LAST_COMMIT)
                 || regular.passed()
                 || (waiters.get() > 0 && forWaiters.passed())
-                || isCurrent(shares.crowdedRound())
-                || isCurrent(crowdedRound)
+                || isCurrent(topicQuotas.congestedRound())
+                || isCurrent(congestedRound)
                 || (!is(State.FAILING) && Math.abs(backlog.appendedBytes() - bytes) >= COMMIT_BYTES);
     }
 
     private boolean isCurrent(long round) {
-        Grant grant = grant();
-        return grant != null && grant.round() == round;
+        Quota quota = quota();
+        return quota != null && quota.round() == round;
     }
 
-    /** See {@link TopicShares#crowdedRound}. */
-    void crowded(long round) {
+    /** See {@link TopicQuotas#congestedRound}. */
+    void congested(long round) {
         if (isCurrent(round)) {
-            crowdedRound = round;
+            congestedRound = round;
         }
     }
 
     /** Null while writes are not limited. That includes a store that fails or hangs, because slower writers would then help nobody. */
     @Nullable
-    Grant grant() {
-        Grant grant = budget.grant();
-        if (grant == null || stopping.reached(Stage.WAITS_ENDED)) {
+    Quota quota() {
+        Quota quota = budget.quota();
+        if (quota == null || shutdown.reached(Stage.WAITS_ENDED)) {
             return null;
         }
         Instant since = busySince;
-        return since != null && since.plus(settings.writeTimeout()).isBefore(clock.instant()) ? null : grant;
+        return since != null && since.plus(settings.writeTimeout()).isBefore(clock.instant()) ? null : quota;
     }
 
     @Override
     public @Nullable Admission admit(PartitionRef ref, long bytes, Deadline deadline) {
-        return shares.admit(ref, bytes, deadline);
+        return topicQuotas.admit(ref, bytes, deadline);
     }
 
     private interface Step {
@@ -198,7 +198,7 @@ public final class Archiver implements RunningArchive {
             step.run();
         } catch (RefusedException e) {
             outcome = new Outcome(State.REFUSED, e.getMessage());
-            stopping.advanceTo(Stage.WAITS_ENDED);
+            shutdown.advanceTo(Stage.WAITS_ENDED);
             LOG.error("Nothing is archived. {}", e.getMessage());
         } catch (IOException | KeptlogException e) {
             failed(String.valueOf(e.getMessage()), null);
@@ -213,18 +213,18 @@ public final class Archiver implements RunningArchive {
     private void failed(String reason, @Nullable Throwable unexpected) {
         budget.suspend();
         outcome = is(State.REFUSED) ? outcome : new Outcome(State.FAILING, reason);
-        if (quietUntil.passed() && !stopping.reached(Stage.CLOSED)) {
+        if (quietUntil.passed() && !shutdown.reached(Stage.CLOSED)) {
             quietUntil = Deadline.in(WARN_EVERY);
             LOG.warn("The archive is falling behind, and the server keeps trying. {}", reason, unexpected);
         }
     }
 
     private void round(BooleanSupplier commitDue) throws IOException {
-        Committer open = place().committer;
+        Committer open = openArchive().committer;
         open.commit();
         wakeWaiters();
         // At least one step after each commit, so that repacking also gets on under load.
-        boolean more = !stopping.reached(Stage.LAST_COMMIT) && open.repack();
+        boolean more = !shutdown.reached(Stage.LAST_COMMIT) && open.repack();
         if (!is(State.RUNNING)) {
             LOG.info(
                     "The archive is up to date: commit={}",
@@ -237,33 +237,33 @@ public final class Archiver implements RunningArchive {
         }
     }
 
-    private Place place() throws IOException {
-        Place known = place;
+    private OpenArchive openArchive() throws IOException {
+        OpenArchive known = openArchive;
         if (known == null) {
             store = store == null ? settings.url().open() : store;
             var unused = ArchiveMarker.read(store);
             var committer = new Committer(store, source, settings.forCommits(), uploadThrottle(), clock);
-            var housekeeper = new Housekeeper(committer, settings, clock, stopping, () -> is(State.FAILING));
-            known = new Place(committer, housekeeper, backlog.sharesDeviceWith(store));
-            place = known;
+            var housekeeper = new Housekeeper(committer, settings, clock, shutdown, () -> is(State.FAILING));
+            known = new OpenArchive(committer, housekeeper, backlog.sharesDeviceWith(store));
+            openArchive = known;
         }
         return known;
     }
 
     private Throttle uploadThrottle() {
-        var pace = stopping.pace(settings.uploadBytesPerSecond(), Stage.CLOSED);
+        var rateLimiter = shutdown.rateLimiter(settings.uploadBytesPerSecond(), Stage.CLOSED);
         return new Throttle() {
             @Override
             public void before(long bytes) throws IOException {
                 busySince = null;
-                pace.before(bytes);
+                rateLimiter.before(bytes);
                 busySince = clock.instant();
             }
 
             @Override
             public void uploaded(long frameBytes, long nanos) {
                 budget.uploaded(frameBytes, nanos);
-                shares.wake();
+                topicQuotas.wake();
             }
         };
     }
@@ -280,14 +280,14 @@ public final class Archiver implements RunningArchive {
         if (store != null) {
             store.close();
         }
-        Place open = place;
+        OpenArchive open = openArchive;
         if (open != null) {
             open.committer.close();
         }
     }
 
     private void wakeWaiters() {
-        shares.wake();
+        topicQuotas.wake();
         lock.lock();
         try {
             changed.signalAll();
@@ -297,7 +297,7 @@ public final class Archiver implements RunningArchive {
     }
 
     Committer.@Nullable Confirmed confirmed() {
-        Place open = place;
+        OpenArchive open = openArchive;
         return open == null || is(State.REFUSED) ? null : open.committer.confirmed();
     }
 
@@ -316,7 +316,7 @@ public final class Archiver implements RunningArchive {
             boolean unused = deadline.await(
                     changed,
                     () -> archivedEnd(ref, incarnation) >= endOffset
-                            || stopping.reached(Stage.WAITS_ENDED)
+                            || shutdown.reached(Stage.WAITS_ENDED)
                             || backlog.isGone(ref, incarnation));
         } finally {
             lock.unlock();
@@ -360,7 +360,7 @@ public final class Archiver implements RunningArchive {
 
     @Override
     public ArchiveStatus status() {
-        Place open = place;
+        OpenArchive open = openArchive;
         Committer.Confirmed now = confirmed();
         Totals counted = totals.get();
         String failed = whyStuck();
@@ -397,23 +397,23 @@ public final class Archiver implements RunningArchive {
 
     /** Stops without a last commit, because another broker archives now. */
     void abandon() {
-        stopping.advanceTo(Stage.CLOSED);
+        shutdown.advanceTo(Stage.CLOSED);
         wakeWaiters();
     }
 
     @Override
     public void endWaits() {
-        stopping.advanceTo(Stage.WAITS_ENDED);
+        shutdown.advanceTo(Stage.WAITS_ENDED);
         wakeWaiters();
     }
 
     @Override
     public void close() {
         endWaits();
-        stopping.advanceTo(Stage.LAST_COMMIT);
+        shutdown.advanceTo(Stage.LAST_COMMIT);
         if (thread.isAlive() && !Deadline.in(LAST_COMMIT_WAIT).join(thread)) {
             LOG.warn("The archive did not take the last commit in time; the next start catches up");
         }
-        stopping.advanceTo(Stage.CLOSED);
+        shutdown.advanceTo(Stage.CLOSED);
     }
 }

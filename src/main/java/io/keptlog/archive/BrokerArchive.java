@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.archive;
 
-import io.keptlog.archive.ArchiverCalls.End;
-import io.keptlog.archive.ArchiverCalls.News;
-import io.keptlog.archive.ArchiverCalls.Poll;
-import io.keptlog.archive.ArchiverCalls.Request;
-import io.keptlog.archive.ArchiverCalls.Wait;
-import io.keptlog.archive.ArchiverCalls.Waited;
+import io.keptlog.archive.LeaderProtocol.ArchivedEnd;
+import io.keptlog.archive.LeaderProtocol.AwaitRequest;
+import io.keptlog.archive.LeaderProtocol.AwaitResponse;
+import io.keptlog.archive.LeaderProtocol.Heartbeat;
+import io.keptlog.archive.LeaderProtocol.Request;
+import io.keptlog.archive.LeaderProtocol.StatusUpdate;
 import io.keptlog.domain.ArchiveStatus;
 import io.keptlog.domain.ArchiveStatus.State;
 import io.keptlog.domain.Deadline;
@@ -50,18 +50,18 @@ public final class BrokerArchive implements RunningArchive {
     /** A write that waits longer asks again, perhaps another broker. */
     private static final Duration CALL_WAIT = Duration.ofSeconds(2);
 
-    private static final Duration ASK_AGAIN_AFTER = Duration.ofMillis(100);
+    private static final Duration RETRY_BACKOFF = Duration.ofMillis(100);
 
-    private static final Duration GRANT_LASTS = Duration.ofSeconds(3);
+    private static final Duration QUOTA_TTL = Duration.ofSeconds(3);
 
     /** A change of the archiving broker normally takes less. */
-    private static final Duration SILENCE_MAX = Duration.ofSeconds(30);
+    private static final Duration LEADER_TIMEOUT = Duration.ofSeconds(30);
 
     /** Commits can fail on one broker alone, for example with a mount that is read-only. If they fail on all, the turn goes round. */
     private static final Duration FAILING_MAX = Duration.ofMinutes(1);
 
     /** For another broker to take a turn that this one has given up. */
-    private static final Duration STAND_BACK = Duration.ofSeconds(3);
+    private static final Duration ELECTION_BACKOFF = Duration.ofSeconds(3);
 
     private final @Nullable ArchiveSettings settings;
     private final ArchivedCluster cluster;
@@ -71,20 +71,20 @@ public final class BrokerArchive implements RunningArchive {
     private final @Nullable ArchiveProbe probe;
     private final PeriodicTask task = new PeriodicTask("archive-election", ROUND_EVERY, this::round);
     private final CountDownLatch waitsEnded = new CountDownLatch(1);
-    private final Map<PartitionRef, End> ends = new ConcurrentHashMap<>();
-    private final TopicShares topics = new TopicShares(this::grant);
+    private final Map<PartitionRef, ArchivedEnd> ends = new ConcurrentHashMap<>();
+    private final TopicQuotas topics = new TopicQuotas(this::quota);
 
-    private volatile Deadline standBack = Deadline.inNanos(0);
+    private volatile Deadline electionBackoff = Deadline.inNanos(0);
     private volatile @Nullable Choice chosen;
-    private volatile @Nullable ArchiveTurn turn;
-    private volatile @Nullable News news;
-    private volatile ArchiverCalls.Share share = ArchiverCalls.Share.NOTHING;
+    private volatile @Nullable LeaderTerm term;
+    private volatile @Nullable StatusUpdate update;
+    private volatile LeaderProtocol.BrokerBacklog ownBacklog = LeaderProtocol.BrokerBacklog.NOTHING;
 
     /** Writes are not limited while no broker archives. */
-    private volatile Deadline grantEnds = Deadline.inNanos(0);
+    private volatile Deadline quotaExpiry = Deadline.inNanos(0);
 
     /** When the last news, or the start, is too long ago. */
-    private volatile Deadline silence = Deadline.in(SILENCE_MAX);
+    private volatile Deadline leaderTimeout = Deadline.in(LEADER_TIMEOUT);
 
     /**
      * @param settings null if this broker has no {@code keptlog.archive.url}
@@ -114,10 +114,10 @@ public final class BrokerArchive implements RunningArchive {
 
     private void round() {
         try {
-            elect(cluster.isServing() && standBack.passed());
+            elect(cluster.isServing() && electionBackoff.passed());
             if (exists()) {
                 found.accept(this);
-                poll();
+                heartbeat();
             }
         } catch (KeptlogException e) {
             LOG.debug("no news of the archive: {}", e.reason());
@@ -132,35 +132,35 @@ public final class BrokerArchive implements RunningArchive {
                 own == null ? null : own.archiveId(), willing && own != null && own.reaches() && isUpgraded());
         chosen = election.chosen();
         if (!archiveId(before).equals(archiveId(election.chosen()))) {
-            news = null;
+            update = null;
             ends.clear();
-            silence = Deadline.in(SILENCE_MAX);
+            leaderTimeout = Deadline.in(LEADER_TIMEOUT);
         }
-        ArchiveTurn current = turn;
-        if (current != null && !current.id().equals(election.turn())) {
+        LeaderTerm current = term;
+        if (current != null && !current.id().equals(election.term())) {
             abandon(current, "its session with the metadata store has ended");
-        } else if (current != null && own != null && shouldGiveWay(current, own)) {
-            giveWay(current, "its commits fail, and another broker can reach the archive");
+        } else if (current != null && own != null && shouldResign(current, own)) {
+            resign(current, "its commits fail, and another broker can reach the archive");
             return;
         } else if (current != null && current.isCutOff()) {
-            giveWay(current, "no other broker reaches it; check its clock and its peer port");
+            resign(current, "no other broker reaches it; check its clock and its peer port");
             return;
         }
-        if (turn == null && election.turn() != null) {
+        if (term == null && election.term() != null) {
             LOG.info("This broker archives for the cluster.");
-            var begun = new ArchiveTurn(election.turn(), Objects.requireNonNull(settings), cluster, backlog, clock);
-            turn = begun;
+            var begun = new LeaderTerm(election.term(), Objects.requireNonNull(settings), cluster, backlog, clock);
+            term = begun;
             begun.archiver().start();
         }
     }
 
-    private void giveWay(ArchiveTurn ended, String why) {
+    private void resign(LeaderTerm ended, String why) {
         abandon(ended, why);
-        standBack = Deadline.in(STAND_BACK);
-        cluster.endTurn();
+        electionBackoff = Deadline.in(ELECTION_BACKOFF);
+        cluster.resign();
     }
 
-    private static boolean shouldGiveWay(ArchiveTurn current, ArchiveProbe.Result own) {
+    private static boolean shouldResign(LeaderTerm current, ArchiveProbe.Result own) {
         boolean hopeless = current.failingFor().compareTo(FAILING_MAX) > 0 || (own.fresh() && !own.reaches());
         return current.anotherReachesStore() && hopeless;
     }
@@ -174,15 +174,15 @@ public final class BrokerArchive implements RunningArchive {
         return cluster.catalog().uses(Format.JOBS);
     }
 
-    private void abandon(ArchiveTurn ended, String why) {
+    private void abandon(LeaderTerm ended, String why) {
         LOG.warn("This broker no longer archives, because {}.", why);
-        turn = null;
+        term = null;
         ended.archiver().abandon();
     }
 
-    private void poll() {
-        News last = news;
-        share = backlog.count(
+    private void heartbeat() {
+        StatusUpdate last = update;
+        ownBacklog = backlog.count(
                 tail -> end(tail.ref(), tail.incarnation()),
                 last == null ? null : last.status().lastCommit());
         boolean reaches = probe != null
@@ -190,36 +190,36 @@ public final class BrokerArchive implements RunningArchive {
                 && probe.last().reaches()
                 && cluster.isServing()
                 && !hasOtherArchive();
-        var poll = new Poll(
+        var heartbeat = new Heartbeat(
                 cluster.broker(),
-                last == null ? "" : last.turn(),
+                last == null ? "" : last.term(),
                 last == null ? 0 : last.version(),
-                share,
+                ownBacklog,
                 reaches,
-                topics.crowdedRound());
-        News now = ask(new Request(poll, null), Deadline.in(CALL_WAIT), News.class);
+                topics.congestedRound());
+        StatusUpdate now = ask(new Request(heartbeat, null), Deadline.in(CALL_WAIT), StatusUpdate.class);
         now.ends().forEach(end -> ends.put(end.ref(), end));
         if (now.all()) {
-            ends.keySet().retainAll(now.ends().stream().map(End::ref).collect(Collectors.toSet()));
+            ends.keySet().retainAll(now.ends().stream().map(ArchivedEnd::ref).collect(Collectors.toSet()));
         }
-        news = now;
-        grantEnds = Deadline.in(GRANT_LASTS);
-        silence = Deadline.in(SILENCE_MAX);
+        update = now;
+        quotaExpiry = Deadline.in(QUOTA_TTL);
+        leaderTimeout = Deadline.in(LEADER_TIMEOUT);
     }
 
     private <T> T ask(Request request, Deadline deadline, Class<T> answer) {
-        return JSON.readValue(cluster.askArchiver(JSON.writeValueAsBytes(request), deadline), answer);
+        return JSON.readValue(cluster.callLeader(JSON.writeValueAsBytes(request), deadline), answer);
     }
 
     private byte[] answer(byte[] json, Deadline deadline) {
-        ArchiveTurn current = turn;
+        LeaderTerm current = term;
         if (current == null) {
             throw KeptlogException.retryable(ErrorCode.NOT_PRIMARY, "This broker does not archive.", 1);
         }
         Request request = JSON.readValue(json, Request.class);
         return JSON.writeValueAsBytes(
-                request.poll() != null
-                        ? current.answer(request.poll())
+                request.heartbeat() != null
+                        ? current.answer(request.heartbeat())
                         : current.answer(Objects.requireNonNull(request.write()), deadline));
     }
 
@@ -229,7 +229,7 @@ public final class BrokerArchive implements RunningArchive {
     }
 
     private @Nullable Long end(PartitionRef ref, long incarnation) {
-        End end = ends.get(ref);
+        ArchivedEnd end = ends.get(ref);
         return end == null || end.incarnation() != incarnation ? null : end.offset();
     }
 
@@ -246,35 +246,35 @@ public final class BrokerArchive implements RunningArchive {
     @Override
     public boolean await(
             PartitionRef ref, long incarnation, long epoch, long fromOffset, long endOffset, Deadline deadline) {
-        var request = new Request(null, new Wait(ref, incarnation, epoch, fromOffset, endOffset));
+        var request = new Request(null, new AwaitRequest(ref, incarnation, epoch, fromOffset, endOffset));
         do {
             try {
-                Waited waited = ask(
+                AwaitResponse response = ask(
                         request,
                         Deadline.inNanos(Math.min(CALL_WAIT.toNanos(), deadline.remainingNanos())),
-                        Waited.class);
-                if (waited.settled()) {
+                        AwaitResponse.class);
+                if (response.settled()) {
                     ends.computeIfPresent(
                             ref,
                             (same, known) -> known.incarnation() == incarnation
-                                            && known.offset() < waited.end().offset()
-                                    ? waited.end()
+                                            && known.offset() < response.end().offset()
+                                    ? response.end()
                                     : known);
-                    if (waited.archived()) {
-                        ends.putIfAbsent(ref, waited.end());
+                    if (response.archived()) {
+                        ends.putIfAbsent(ref, response.end());
                     }
-                    return waited.archived();
+                    return response.archived();
                 }
             } catch (KeptlogException e) {
                 LOG.debug("a write asks again for the archive: {}", e.reason());
             }
-        } while (!Deadline.in(ASK_AGAIN_AFTER).await(waitsEnded) && !deadline.passed());
+        } while (!Deadline.in(RETRY_BACKOFF).await(waitsEnded) && !deadline.passed());
         return false;
     }
 
-    private CommitBudget.@Nullable Grant grant() {
-        News last = news;
-        return last == null || grantEnds.passed() || waitsEnded.getCount() == 0 ? null : last.grant();
+    private CommitBudget.@Nullable Quota quota() {
+        StatusUpdate last = update;
+        return last == null || quotaExpiry.passed() || waitsEnded.getCount() == 0 ? null : last.quota();
     }
 
     @Override
@@ -307,13 +307,13 @@ public final class BrokerArchive implements RunningArchive {
     /** That of the broker that archives, with what is wrong on this one. */
     @Override
     public ArchiveStatus status() {
-        News last = news;
+        StatusUpdate last = update;
         ArchiveStatus told = last == null
-                ? new ArchiveStatus(State.STARTING, share.behind(), null, null, false, false, 0, 0, List.of())
+                ? new ArchiveStatus(State.STARTING, ownBacklog.behind(), null, null, false, false, 0, 0, List.of())
                 : last.status();
         List<String> problems = new ArrayList<>();
         String unreachable = probe == null ? null : probe.last().failure();
-        boolean nobody = isUpgraded() && (silence.passed() || (last == null && unreachable != null));
+        boolean nobody = isUpgraded() && (leaderTimeout.passed() || (last == null && unreachable != null));
         if (!isUpgraded()) {
             problems.add("Archiving begins when all brokers are upgraded.");
         } else if (nobody) {
@@ -326,7 +326,7 @@ public final class BrokerArchive implements RunningArchive {
         problems.addAll(otherSettings(last));
         return new ArchiveStatus(
                 nobody ? State.FAILING : told.state(),
-                nobody ? share.behind() : told.behind(),
+                nobody ? ownBacklog.behind() : told.behind(),
                 told.lastCommit(),
                 told.lastVerified(),
                 told.sameDevice(),
@@ -336,7 +336,7 @@ public final class BrokerArchive implements RunningArchive {
                 problems);
     }
 
-    private List<String> otherSettings(@Nullable News last) {
+    private List<String> otherSettings(@Nullable StatusUpdate last) {
         Choice choice = chosen;
         if (choice != null && (settings == null || hasOtherArchive())) {
             return List.of("Broker " + cluster.broker() + " never archives, because "
@@ -370,13 +370,13 @@ public final class BrokerArchive implements RunningArchive {
         try {
             for (var deadline = Deadline.in(CALL_WAIT); ended && mayBeLast() && !deadline.passed(); ) {
                 elect(true);
-                Deadline.in(ASK_AGAIN_AFTER).parkUntil(() -> turn != null);
+                Deadline.in(RETRY_BACKOFF).parkUntil(() -> term != null);
             }
-            ArchiveTurn current = turn;
+            LeaderTerm current = term;
             if (current != null) {
                 current.archiver().close();
-                turn = null;
-                cluster.endTurn();
+                term = null;
+                cluster.resign();
             }
         } catch (KeptlogException e) {
             LOG.info("Another broker goes on with the archive when this one's session has ended: {}", e.reason());
@@ -384,6 +384,6 @@ public final class BrokerArchive implements RunningArchive {
     }
 
     private boolean mayBeLast() {
-        return turn == null && probe != null && probe.last().reaches() && !hasOtherArchive() && !cluster.othersServe();
+        return term == null && probe != null && probe.last().reaches() && !hasOtherArchive() && !cluster.othersServe();
     }
 }

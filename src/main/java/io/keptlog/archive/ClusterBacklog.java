@@ -4,7 +4,7 @@ package io.keptlog.archive;
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import com.google.common.base.Suppliers;
-import io.keptlog.archive.ArchiverCalls.Share;
+import io.keptlog.archive.LeaderProtocol.BrokerBacklog;
 import io.keptlog.archive.commit.Committer;
 import io.keptlog.archive.format.ArchivedLog;
 import io.keptlog.archive.format.Manifest;
@@ -39,7 +39,7 @@ final class ClusterBacklog implements Backlog {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterBacklog.class);
 
     /** By then, other brokers count the partitions of one that has died. */
-    private static final Duration SHARE_LASTS = Duration.ofSeconds(5);
+    private static final Duration REPORT_TTL = Duration.ofSeconds(5);
 
     private static final Duration READS_WAIT = Duration.ofMillis(300);
     private static final Duration DISKS_EVERY = Duration.ofSeconds(5);
@@ -48,8 +48,8 @@ final class ClusterBacklog implements Backlog {
     private final ArchivedCluster cluster;
     private final InstantSource clock;
     private final Supplier<Boolean> diskNearlyFull = Suppliers.memoizeWithExpiration(this::askBookies, DISKS_EVERY);
-    private final Cache<String, Share> shares =
-            Caffeine.newBuilder().expireAfterWrite(SHARE_LASTS).build();
+    private final Cache<String, BrokerBacklog> brokerBacklogs =
+            Caffeine.newBuilder().expireAfterWrite(REPORT_TTL).build();
 
     /** Only the thread that counts uses this. By incarnation. */
     private Map<Long, Oldest> oldest = Map.of();
@@ -67,7 +67,7 @@ final class ClusterBacklog implements Backlog {
      *
      * @param ends null for a partition of which the archive is not known to have anything
      */
-    Share count(Function<Tail, @Nullable Long> ends, @Nullable Instant lastCommit) {
+    BrokerBacklog count(Function<Tail, @Nullable Long> ends, @Nullable Instant lastCommit) {
         long now = clock.millis();
         long commitMillis = lastCommit == null ? now : lastCommit.toEpochMilli();
         var deadline = Deadline.in(READS_WAIT);
@@ -100,7 +100,7 @@ final class ClusterBacklog implements Backlog {
             found.put(tail.incarnation(), new Oldest(from, millis));
         }
         oldest = found;
-        return new Share(behind, sizeBytes, holes);
+        return new BrokerBacklog(behind, sizeBytes, holes);
     }
 
     /** Empty when the message cannot be read in time; an upload reports why. */
@@ -117,13 +117,13 @@ final class ClusterBacklog implements Backlog {
         }
     }
 
-    void add(String broker, Share share) {
-        shares.put(broker, share);
+    void add(String broker, BrokerBacklog backlog) {
+        brokerBacklogs.put(broker, backlog);
     }
 
     /** How many brokers have told their share lately; at least 1. */
     int brokers() {
-        return Math.max(1, shares.asMap().size());
+        return Math.max(1, brokerBacklogs.asMap().size());
     }
 
     /** The bytes are estimated from the average message. */
@@ -148,7 +148,9 @@ final class ClusterBacklog implements Backlog {
 
     @Override
     public AtRisk ofAll(Committer.@Nullable Confirmed confirmed) {
-        return shares.asMap().values().stream().map(Share::behind).reduce(AtRisk.NOTHING, AtRisk::plus);
+        return brokerBacklogs.asMap().values().stream()
+                .map(BrokerBacklog::behind)
+                .reduce(AtRisk.NOTHING, AtRisk::plus);
     }
 
     /** A broker may count with an end that is no longer the newest. Its hole is then recorded already, or never was one. */
@@ -157,8 +159,8 @@ final class ClusterBacklog implements Backlog {
         if (confirmed == null) {
             return List.of();
         }
-        Stream<Manifest.Hole> coming = shares.asMap().values().stream()
-                .flatMap(share -> share.holes().stream())
+        Stream<Manifest.Hole> coming = brokerBacklogs.asMap().values().stream()
+                .flatMap(backlog -> backlog.holes().stream())
                 .filter(hole -> {
                     ArchivedLog log = confirmed.logs().get(hole.ref());
                     return log != null && log.endOffset() == hole.fromOffset();
@@ -168,7 +170,9 @@ final class ClusterBacklog implements Backlog {
 
     @Override
     public long appendedBytes() {
-        return shares.asMap().values().stream().mapToLong(Share::sizeBytes).sum();
+        return brokerBacklogs.asMap().values().stream()
+                .mapToLong(BrokerBacklog::sizeBytes)
+                .sum();
     }
 
     @Override

@@ -30,7 +30,7 @@ final class CommitBudget {
     private final InstantSource clock;
     private final double commitNanos;
     private final double maxBytes;
-    private volatile Grant grant;
+    private volatile Quota quota;
     private volatile @Nullable Instant lastWait;
     private volatile boolean suspended;
 
@@ -39,9 +39,9 @@ final class CommitBudget {
     private long uploadedInRound;
 
     /** @param round changes when the bytes may be written once more; never 0 */
-    record Grant(long round, long bytes) {
-        Grant dividedBy(int brokers) {
-            return new Grant(round, bytes / brokers);
+    record Quota(long round, long bytes) {
+        Quota dividedBy(int brokers) {
+            return new Quota(round, bytes / brokers);
         }
     }
 
@@ -53,7 +53,7 @@ final class CommitBudget {
                 ? Double.MAX_VALUE
                 : (double) uploadBytesPerSecond * commitNanos / (double) TimeUnit.SECONDS.toNanos(1);
         // Brokers must not mistake a round for one of the archiver before.
-        this.grant = new Grant(ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2), bounded(UNMEASURED_BYTES));
+        this.quota = new Quota(ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2), bounded(UNMEASURED_BYTES));
     }
 
     private long bounded(double bytes) {
@@ -66,19 +66,19 @@ final class CommitBudget {
 
     /** Null while nobody uses {@code archived} writes, and while the budget is suspended. */
     @Nullable
-    Grant grant() {
+    Quota quota() {
         Instant last = lastWait;
         return last != null
                         && !suspended
                         && Duration.between(last, clock.instant()).abs().compareTo(IN_USE_FOR) < 0
-                ? grant
+                ? quota
                 : null;
     }
 
     /** Call when a commit begins. */
     void nextRound() {
         uploadedInRound = 0;
-        grant = new Grant(grant.round + 1, grant.bytes);
+        quota = new Quota(quota.round + 1, quota.bytes);
     }
 
     /** Call when a commit has failed. */
@@ -91,14 +91,14 @@ final class CommitBudget {
     }
 
     void uploaded(long frameBytes, long nanos) {
-        if (frameBytes >= Math.min(SAMPLE_BYTES, grant.bytes / 8)) {
+        if (frameBytes >= Math.min(SAMPLE_BYTES, quota.bytes / 8)) {
             sampledBytes = OLD_SAMPLES_WEIGHT * sampledBytes + (double) frameBytes;
             sampledNanos = OLD_SAMPLES_WEIGHT * sampledNanos + (double) Math.max(1, nanos);
-            grant = new Grant(grant.round, bounded(commitNanos * sampledBytes / sampledNanos));
+            quota = new Quota(quota.round, bounded(commitNanos * sampledBytes / sampledNanos));
         }
         uploadedInRound += frameBytes;
         // A commit with a large backlog must not stop the writers until it ends. They get half of what it uploads.
-        if (uploadedInRound / 2 >= grant.bytes) {
+        if (uploadedInRound / 2 >= quota.bytes) {
             nextRound();
             resume();
         }

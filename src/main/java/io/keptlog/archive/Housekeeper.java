@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.archive;
 
-import io.keptlog.archive.Stopping.Stage;
+import io.keptlog.archive.ShutdownState.Stage;
 import io.keptlog.archive.commit.Cleaner;
 import io.keptlog.archive.commit.Committer;
 import io.keptlog.domain.Deadline;
@@ -22,39 +22,39 @@ import org.slf4j.LoggerFactory;
 final class Housekeeper {
     private static final Logger LOG = LoggerFactory.getLogger(Housekeeper.class);
 
-    private static final Duration LOOK_EVERY = Duration.ofMinutes(1);
+    private static final Duration CHECK_EVERY = Duration.ofMinutes(1);
     private static final Duration RETRY_AFTER = Duration.ofMinutes(10);
 
     private final Committer committer;
     private final ArchiveSettings settings;
     private final InstantSource clock;
-    private final Stopping stopping;
+    private final ShutdownState shutdown;
     private final BooleanSupplier commitsFail;
     private final Map<String, String> failures = new ConcurrentHashMap<>();
     private final AtomicBoolean started = new AtomicBoolean();
     private volatile List<String> clockProblems = List.of();
 
     /** Only the clean-up's thread uses these. */
-    private final ClockWatch watch;
+    private final ClockJumpDetector watch;
 
-    private ClockWatch.@Nullable Reading cleaned;
+    private ClockJumpDetector.@Nullable Reading cleaned;
 
     Housekeeper(
             Committer committer,
             ArchiveSettings settings,
             InstantSource clock,
-            Stopping stopping,
+            ShutdownState shutdown,
             BooleanSupplier commitsFail) {
         this.committer = committer;
         this.settings = settings;
         this.clock = clock;
-        this.stopping = stopping;
+        this.shutdown = shutdown;
         this.commitsFail = commitsFail;
-        this.watch = new ClockWatch(clock, System::nanoTime);
+        this.watch = new ClockJumpDetector(clock, System::nanoTime);
     }
 
     /** Returns the pause before its next run. */
-    private interface Chore {
+    private interface Task {
         Duration run() throws IOException;
     }
 
@@ -69,16 +69,16 @@ final class Housekeeper {
         }
     }
 
-    private void start(String name, Chore chore) {
+    private void start(String name, Task task) {
         Thread.ofPlatform().daemon().name("archive-" + name).start(() -> {
             Duration pause = Duration.ZERO;
-            while (!stopping.await(Stage.WAITS_ENDED, Deadline.in(pause))) {
+            while (!shutdown.await(Stage.WAITS_ENDED, Deadline.in(pause))) {
                 try {
-                    pause = chore.run();
+                    pause = task.run();
                     failures.remove(name);
                 } catch (IOException | RuntimeException | Error e) {
                     pause = RETRY_AFTER.compareTo(settings.verifyEvery()) < 0 ? RETRY_AFTER : settings.verifyEvery();
-                    if (!stopping.reached(Stage.WAITS_ENDED)) {
+                    if (!shutdown.reached(Stage.WAITS_ENDED)) {
                         failures.put(name, "The " + name + " of the archive failed. " + e.getMessage());
                         LOG.warn(
                                 "The {} of the archive failed; next attempt in {} s: {}",
@@ -92,14 +92,15 @@ final class Housekeeper {
     }
 
     private Duration clean() throws IOException {
-        ClockWatch.Reading time = watch.read();
+        ClockJumpDetector.Reading time = watch.read();
         Duration every = commitsFail.getAsBoolean() ? RETRY_AFTER : Cleaner.grace(settings.keep());
         if (cleaned != null
                 && cleaned.steadySince().equals(time.steadySince())
                 && cleaned.now().plus(every).isAfter(time.now())) {
-            return LOOK_EVERY;
+            return CHECK_EVERY;
         }
-        Cleaner.Result result = committer.clean(stopping.pace(0, Stage.WAITS_ENDED), time.now(), time.steadySince());
+        Cleaner.Result result =
+                committer.clean(shutdown.rateLimiter(0, Stage.WAITS_ENDED), time.now(), time.steadySince());
         cleaned = time;
         if (result.deletedObjects() > 0) {
             LOG.info("Archive cleaned up: deleted_objects={}", result.deletedObjects());
@@ -108,7 +109,7 @@ final class Housekeeper {
                 .filter(problem -> !clockProblems.contains(problem))
                 .forEach(problem -> LOG.warn("{}", problem));
         clockProblems = result.problems();
-        return LOOK_EVERY;
+        return CHECK_EVERY;
     }
 
     private Duration verify() throws IOException {
@@ -118,7 +119,7 @@ final class Housekeeper {
         }
         // What was found damaged is replaced first, and then everything is read again.
         boolean intact = committer.damagedObjects() == 0
-                && committer.verify(stopping.pace(settings.verifyBytesPerSecond(), Stage.WAITS_ENDED));
+                && committer.verify(shutdown.rateLimiter(settings.verifyBytesPerSecond(), Stage.WAITS_ENDED));
         return intact ? settings.verifyEvery() : settings.interval();
     }
 

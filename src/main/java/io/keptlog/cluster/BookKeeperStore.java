@@ -14,10 +14,10 @@ import io.keptlog.cluster.metadata.ClusterCatalog;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.cluster.metadata.ClusterReports;
 import io.keptlog.cluster.metadata.SharedSecrets;
+import io.keptlog.cluster.ownership.ArchiveClusterView;
 import io.keptlog.cluster.ownership.Brokers;
 import io.keptlog.cluster.ownership.Brokers.Broker;
 import io.keptlog.cluster.ownership.ClusterClaims;
-import io.keptlog.cluster.ownership.ClusterForArchive;
 import io.keptlog.cluster.ownership.ClusterLogs;
 import io.keptlog.cluster.ownership.ClusterOffsets;
 import io.keptlog.cluster.ownership.OwnershipBalancer;
@@ -97,7 +97,7 @@ public final class BookKeeperStore implements AutoCloseable {
     private final ReplicaAuditor auditor;
     private final ClusterReplication replication;
     private final ServedPartitions served;
-    private final ClusterForArchive forArchive;
+    private final ArchiveClusterView forArchive;
     private final ExecutorService executor = Executors.newThreadPerTaskExecutor(
             Thread.ofVirtual().name("cluster-", 0).factory());
     private volatile boolean handedOver;
@@ -160,7 +160,7 @@ public final class BookKeeperStore implements AutoCloseable {
         replication = new ClusterReplication(
                 catalog, logs, brokers, ownership, client, bookieMonitor, auditor, clock, settled, executor);
         served = new ServedPartitions(catalog, ownership, claims);
-        forArchive = new ClusterForArchive(
+        forArchive = new ArchiveClusterView(
                 metadata, catalog, reports, replication, brokers, ownership, served, router, peers, executor);
     }
 
@@ -215,7 +215,7 @@ public final class BookKeeperStore implements AutoCloseable {
     private void start() {
         // The first call registers, the second confirms it. There are no partitions to close in between.
         brokers.keepAlive();
-        brokers.letGo();
+        brokers.acknowledgeSessionLoss();
         brokers.keepAlive();
         // From now on, others see which formats this broker knows. One that they have started to use before is refused
         // here.
@@ -269,7 +269,7 @@ public final class BookKeeperStore implements AutoCloseable {
                         () -> {
                             if (brokers.live().size() > 1) {
                                 // Others serve this broker's share until it is warm.
-                                rehearse();
+                                warmUp();
                             }
                         },
                         executor)
@@ -282,11 +282,11 @@ public final class BookKeeperStore implements AutoCloseable {
     }
 
     /** The first calls between brokers are slow, and so are the first openings. */
-    private void rehearse() {
+    private void warmUp() {
         brokers.live()
                 .forEach(broker -> tryOut(
                         () -> peers.catalogChanged(broker.peerAddress(), Deadline.inMillis(TELL_BROKERS_MILLIS))));
-        tryOut(() -> storage.rehearse(defaultPolicy));
+        tryOut(() -> storage.warmUp(defaultPolicy));
     }
 
     private static void tryOut(Runnable step) {
@@ -318,7 +318,7 @@ public final class BookKeeperStore implements AutoCloseable {
         } catch (ExecutionException | TimeoutException e) {
             LOG.info("The other brokers don't know yet that this one stops: {}", e.toString());
         }
-        if (!brokers.sharing().isEmpty()) {
+        if (!brokers.active().isEmpty()) {
             handover.leave(lastStart, deadline);
         }
     }

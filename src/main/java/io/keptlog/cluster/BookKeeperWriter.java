@@ -178,8 +178,8 @@ public final class BookKeeperWriter implements ClusterWriter {
     }
 
     @Override
-    public List<String> misfits(CatalogState catalog, Map<PartitionSpec, Integer> segments) {
-        var misfits = new ArrayList<>(RestoreState.misfits(catalog));
+    public List<String> incompatibilities(CatalogState catalog, Map<PartitionSpec, Integer> segments) {
+        var incompatibilities = new ArrayList<>(RestoreState.incompatibilities(catalog));
         var policies = new HashSet<QuorumPolicy>();
         for (StreamEntry stream : catalog.streams().values()) {
             QuorumPolicy policy = policy(stream);
@@ -187,20 +187,21 @@ public final class BookKeeperWriter implements ClusterWriter {
                     ? null
                     : bookies().client.bookies().shortage(policy, readDeadline());
             if (shortage != null) {
-                misfits.add("The stream '" + stream.name() + "' has E/Qw/Qa = " + policy + ". " + shortage + ".");
+                incompatibilities.add(
+                        "The stream '" + stream.name() + "' has E/Qw/Qa = " + policy + ". " + shortage + ".");
             }
         }
         int ledgersMax = bookies().ledgers.ledgersMax();
         segments.forEach((partition, count) -> {
             if (count > ledgersMax) {
-                misfits.add("Partition " + partition.ref() + " has " + count + " segments, and ZooKeeper can list "
-                        + ledgersMax + ". Delete old messages.");
+                incompatibilities.add("Partition " + partition.ref() + " has " + count
+                        + " segments, and ZooKeeper can list " + ledgersMax + ". Delete old messages.");
             }
         });
         forPersisted(catalog, JournalSync.NOT_SYNCED)
-                .forEach(bookie -> misfits.add(
+                .forEach(bookie -> incompatibilities.add(
                         "Bookie " + bookie + " does not sync its journal, but there are persisted topics."));
-        return misfits;
+        return incompatibilities;
     }
 
     @Override
@@ -247,25 +248,25 @@ public final class BookKeeperWriter implements ClusterWriter {
     }
 
     @Override
-    public byte @Nullable [] note(String name) {
-        return state.note(name);
+    public byte @Nullable [] checkpoint(String name) {
+        return state.checkpoint(name);
     }
 
     @Override
-    public void putNote(String name, byte[] note) {
+    public void putCheckpoint(String name, byte[] checkpoint) {
         requireReserved();
-        state.putNote(name, note);
+        state.putCheckpoint(name, checkpoint);
     }
 
     @Override
-    public Map<Tombstone, byte[]> partitionNotes() {
-        return state.partitionNotes();
+    public Map<Tombstone, byte[]> partitionCheckpoints() {
+        return state.partitionCheckpoints();
     }
 
     @Override
-    public void putNote(Tombstone partition, byte[] note) {
+    public void putCheckpoint(Tombstone partition, byte[] checkpoint) {
         requireLock();
-        state.putNote(partition, note);
+        state.putCheckpoint(partition, checkpoint);
     }
 
     @Override
@@ -293,7 +294,7 @@ public final class BookKeeperWriter implements ClusterWriter {
                 .ledgers
                 .delete(new PartitionSpec(
                         partition.ref(), partition.incarnation(), LogOptions.defaults(Durability.REPLICATED)));
-        state.dropNote(partition);
+        state.dropCheckpoint(partition);
     }
 
     @Override
@@ -309,15 +310,15 @@ public final class BookKeeperWriter implements ClusterWriter {
     }
 
     @Override
-    public void dropNotes() {
+    public void dropCheckpoints() {
         requireLock();
-        state.dropNotes();
+        state.dropCheckpoints();
     }
 
     @Override
     public void abandon() {
         requireReserved();
-        partitionNotes().keySet().forEach(this::delete);
+        partitionCheckpoints().keySet().forEach(this::delete);
         state.abandon();
     }
 

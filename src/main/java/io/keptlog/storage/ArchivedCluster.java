@@ -60,15 +60,15 @@ public interface ArchivedCluster {
     Election elect(@Nullable String archiveId, boolean able);
 
     /** Lets another broker archive. */
-    void endTurn();
+    void resign();
 
     /** Fences the broker that wrote to this archive before, unless this turn is over. */
-    Note openLineage(String archiveId, String turn);
+    Lineage openLineage(String archiveId, String term);
 
     /** Sends a request to the broker that has the turn, which may be this one. */
-    byte[] askArchiver(byte[] request, Deadline deadline);
+    byte[] callLeader(byte[] request, Deadline deadline);
 
-    /** @param answers gets the requests of {@link #askArchiver}, each on a thread of its own */
+    /** @param answers gets the requests of {@link #callLeader}, each on a thread of its own */
     void serve(BiFunction<byte[], Deadline, byte[]> answers);
 
     /** @param whyFirst why the messages before the first offset are gone */
@@ -107,9 +107,9 @@ public interface ArchivedCluster {
 
     /**
      * @param chosen null if the cluster has no archive
-     * @param turn null unless this broker archives. It changes whenever another one may have archived in between
+     * @param term null unless this broker archives. It changes whenever another one may have archived in between
      */
-    record Election(@Nullable Choice chosen, @Nullable String turn) {}
+    record Election(@Nullable Choice chosen, @Nullable String term) {}
 
     /**
      * The cluster's archive.
@@ -120,7 +120,7 @@ public interface ArchivedCluster {
     record Choice(String archiveId, String broker) {}
 
     /** The cluster's proof that it owns an archive. */
-    interface Note {
+    interface Lineage {
         /** Null if it has never written there. */
         @Nullable
         String read();

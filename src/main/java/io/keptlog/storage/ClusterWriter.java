@@ -34,7 +34,7 @@ public interface ClusterWriter extends AutoCloseable {
     void requireEmpty();
 
     /** What keeps this cluster from serving a catalog, one sentence each. Changes nothing. */
-    List<String> misfits(CatalogState catalog, Map<PartitionSpec, Integer> segments);
+    List<String> incompatibilities(CatalogState catalog, Map<PartitionSpec, Integer> segments);
 
     /** What brokers may have trouble with, one sentence each. */
     List<String> warnings(CatalogState catalog);
@@ -45,15 +45,15 @@ public interface ClusterWriter extends AutoCloseable {
     void reserve();
 
     /** What the restore has noted for its next attempt. */
-    byte @Nullable [] note(String name);
+    byte @Nullable [] checkpoint(String name);
 
-    void putNote(String name, byte[] note);
+    void putCheckpoint(String name, byte[] checkpoint);
 
     /** There is one for each partition of which anything may be stored. */
-    Map<Tombstone, byte[]> partitionNotes();
+    Map<Tombstone, byte[]> partitionCheckpoints();
 
     /** Call this before the partition is first opened. */
-    void putNote(Tombstone partition, byte[] note);
+    void putCheckpoint(Tombstone partition, byte[] checkpoint);
 
     /** The cluster's proof that it owns this archive. */
     @Nullable
@@ -78,7 +78,7 @@ public interface ClusterWriter extends AutoCloseable {
     void publish(CatalogState catalog);
 
     /** After {@link #publish}. */
-    void dropNotes();
+    void dropCheckpoints();
 
     /** Deletes everything of an unfinished restore, so that the cluster is empty again. */
     void abandon();

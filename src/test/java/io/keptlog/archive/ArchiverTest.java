@@ -62,14 +62,14 @@ class ArchiverTest {
                 assertThat(archiver.await(spec.ref(), spec.incarnation(), 0, archived, Deadline.in(PATIENCE)))
                         .isTrue();
                 Await.until("it is verified", PATIENCE, () -> archiver.status().lastVerified() != null);
-                assertThat(archiver.grant()).isNotNull();
+                assertThat(archiver.quota()).isNotNull();
 
                 Files.move(nas, directory.resolve("away"));
                 Files.createDirectory(nas);
                 machine.append(0, 40);
                 long end = log.status().endOffset();
                 Await.until("it fails", PATIENCE, () -> archiver.status().isStuck());
-                assertThat(archiver.grant()).as("writes are not limited").isNull();
+                assertThat(archiver.quota()).as("writes are not limited").isNull();
                 assertThat(archiver.behind(log).messages()).isEqualTo(end - archived);
                 assertThat(archiver.deletableEnd(spec)).isEqualTo(archived);
                 assertThat(nas)
@@ -169,7 +169,7 @@ class ArchiverTest {
     void aJumpOfTheClockIsToldFromTimeThatPasses() {
         var now = new AtomicReference<>(Instant.EPOCH);
         var nanos = new AtomicLong();
-        var watch = new ClockWatch(now::get, nanos::get);
+        var watch = new ClockJumpDetector(now::get, nanos::get);
         for (int seconds : new int[] {30, -30, 600, -600}) {
             Instant before = watch.read().steadySince();
             nanos.addAndGet(Duration.ofDays(9).toNanos());
@@ -181,7 +181,7 @@ class ArchiverTest {
     @Test
     void aLimitSpacesTheUploads() throws IOException {
         var stopped = new CountDownLatch(1);
-        var pace = new Pace(1_000, stopped);
+        var pace = new RateLimiter(1_000, stopped);
         long start = System.nanoTime();
         pace.before(50);
         pace.before(1_000_000);

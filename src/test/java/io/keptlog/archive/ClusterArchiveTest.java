@@ -75,7 +75,7 @@ class ClusterArchiveTest {
     private static LocalCluster cluster;
     private static BookKeeperStore first;
     private static BookKeeperStore second;
-    private static String turn;
+    private static String term;
 
     private final Random random = new Random(1);
     private final MemoryStore store = MemoryStore.initialised();
@@ -93,7 +93,7 @@ class ClusterArchiveTest {
         first = cluster.openBroker("first");
         second = cluster.openBroker("second");
         LocalCluster.awaitEachOther(first, second);
-        turn = first.forArchive().elect("archive", true).turn();
+        term = first.forArchive().elect("archive", true).term();
     }
 
     @AfterAll
@@ -106,7 +106,7 @@ class ClusterArchiveTest {
     @BeforeEach
     void createTopic() {
         topic = LocalCluster.createTopic(first, 2, Map.of());
-        committer = committer(first, turn);
+        committer = committer(first, term);
         append(0, 3);
         append(1, 3);
     }
@@ -404,7 +404,7 @@ class ClusterArchiveTest {
             commitAll();
         }
         long copy = newest().logs().get(ref(0)).copy();
-        committer = committer(first, turn);
+        committer = committer(first, term);
         commitAll();
         repackAfterADay();
         assertRestored();
@@ -514,9 +514,9 @@ class ClusterArchiveTest {
             assertThatThrownBy(this::commit).hasMessageContaining("frozen");
             if (i < 3) {
                 frozen.add(committer);
-                first.forArchive().endTurn();
-                turn = first.forArchive().elect("archive", true).turn();
-                committer = committer(first, turn);
+                first.forArchive().resign();
+                term = first.forArchive().elect("archive", true).term();
+                committer = committer(first, term);
             }
         }
         store.heal();
@@ -539,7 +539,7 @@ class ClusterArchiveTest {
         Machine.restore(store, new SimulatedFiles(2), new RestoreRequest(Machine.DATA, null, null, false, true));
         append(0, 1);
         assertThatThrownBy(this::commit).isInstanceOf(RefusedException.class);
-        committer = committer(first, turn);
+        committer = committer(first, term);
         assertThatThrownBy(this::commit).isInstanceOf(RefusedException.class);
 
         store.objects.clear();
@@ -549,7 +549,7 @@ class ClusterArchiveTest {
             node.commit();
         }
         Map<String, byte[]> before = Map.copyOf(store.objects);
-        committer = committer(first, turn);
+        committer = committer(first, term);
         assertThatThrownBy(this::commit).isInstanceOf(RefusedException.class);
         assertThat(store.objects).isEqualTo(before);
     }

@@ -545,7 +545,7 @@ class ClusterRestoreTest {
         machine.commit();
 
         assertThatThrownBy(() -> restore(writer(new QuorumPolicy(3, 3, 2)), TAKE_OVER))
-                .isInstanceOf(Restore.MisfitException.class)
+                .isInstanceOf(Restore.IncompatibleArchiveException.class)
                 .hasMessageContaining("needs 3 bookies, but only 2")
                 .hasMessageContaining("Partition 0 of 's/t0' has a message above")
                 .hasMessageContaining("at offset " + at);

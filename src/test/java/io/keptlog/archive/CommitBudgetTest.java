@@ -17,7 +17,7 @@ class CommitBudgetTest {
 
     private Instant now = Instant.EPOCH;
     private final CommitBudget budget = new CommitBudget(Duration.ofSeconds(30), 0, () -> now);
-    private final TopicShares shares = new TopicShares(budget::grant);
+    private final TopicQuotas shares = new TopicQuotas(budget::quota);
     private int partition;
 
     private Admission admit(int topic, long bytes) {
@@ -64,9 +64,9 @@ class CommitBudgetTest {
     void aCommitIsAskedForBeforeAWriterHasToWait() {
         grant100Megabytes();
         assertThat(admit(1, 20 * MB)).isNotNull();
-        assertThat(shares.crowdedRound()).isZero();
+        assertThat(shares.congestedRound()).isZero();
         assertThat(admit(1, 10 * MB)).isNotNull();
-        assertThat(shares.crowdedRound()).isEqualTo(budget.grant().round());
+        assertThat(shares.congestedRound()).isEqualTo(budget.quota().round());
     }
 
     @Test
@@ -83,11 +83,11 @@ class CommitBudgetTest {
     void theBudgetFollowsASlowerStoreButNotTheLatencyOfSmallUploads() {
         grant100Megabytes();
         budget.uploaded(100, 10 * SECOND);
-        assertThat(budget.grant().bytes()).isEqualTo(100 * MB);
+        assertThat(budget.quota().bytes()).isEqualTo(100 * MB);
         for (int i = 0; i < 5; i++) {
             budget.uploaded(16 * MB, 8 * SECOND);
         }
-        assertThat(budget.grant().bytes()).isBetween(10 * MB, 12 * MB);
+        assertThat(budget.quota().bytes()).isBetween(10 * MB, 12 * MB);
     }
 
     @Test

@@ -7,7 +7,7 @@ import io.keptlog.archive.format.ArchivedLog;
 import io.keptlog.archive.format.ArchivedLog.Extent;
 import io.keptlog.archive.format.JournalCopy;
 import io.keptlog.archive.format.LineageFile;
-import io.keptlog.archive.format.LineageNote;
+import io.keptlog.archive.format.LineageStore;
 import io.keptlog.archive.format.Piece;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.PartitionRef;
@@ -38,38 +38,38 @@ public final class ClusterSource implements Source {
     private static final Duration OWNER_WAIT = Duration.ofSeconds(3);
 
     private static final Duration ANSWER_WAIT = Duration.ofSeconds(5);
-    private static final Duration ASK_AGAIN_AFTER = Duration.ofMillis(50);
+    private static final Duration RETRY_BACKOFF = Duration.ofMillis(50);
 
     private final ArchivedCluster cluster;
-    private final String turn;
+    private final String term;
     private final InstantSource clock;
-    private final ClusterFrames frames;
-    private final ClusterOffsetCopy offsets = new ClusterOffsetCopy();
-    private final SegmentReplay replay;
+    private final ClusterFrameReader frames;
+    private final ClusterOffsetJournal offsets = new ClusterOffsetJournal();
+    private final SegmentRebuilder replay;
 
-    private ArchivedCluster.@Nullable Note note;
+    private ArchivedCluster.@Nullable Lineage clusterLineage;
     private @Nullable CatalogState copiedState;
     private JournalCopy copiedCatalog = JournalCopy.EMPTY;
 
     /** Of the last moment. */
-    private Map<PartitionRef, ClusterLog> logs = Map.of();
+    private Map<PartitionRef, ClusterSourceLog> logs = Map.of();
 
     /** Those that the last moment has waited for in vain. The next one asks for them only once. */
-    private Set<PartitionRef> silent = Set.of();
+    private Set<PartitionRef> unresponsive = Set.of();
 
-    public ClusterSource(ArchivedCluster cluster, String turn, InstantSource clock) {
+    public ClusterSource(ArchivedCluster cluster, String term, InstantSource clock) {
         this.cluster = cluster;
-        this.turn = turn;
+        this.term = term;
         this.clock = clock;
-        this.frames = new ClusterFrames(cluster, System::nanoTime);
-        this.replay = new SegmentReplay(frames);
+        this.frames = new ClusterFrameReader(cluster, System::nanoTime);
+        this.replay = new SegmentRebuilder(frames);
     }
 
     @Override
-    public Right openLineage(ArchiveMarker archive) {
-        ArchivedCluster.Note opened = cluster.openLineage(archive.id(), turn);
-        note = opened;
-        var lineage = new LineageNote() {
+    public WriterLock openLineage(ArchiveMarker archive) {
+        ArchivedCluster.Lineage opened = cluster.openLineage(archive.id(), term);
+        clusterLineage = opened;
+        var lineage = new LineageStore() {
             @Override
             public LineageFile.@Nullable Content read() {
                 String json = opened.read();
@@ -81,13 +81,13 @@ public final class ClusterSource implements Source {
                 opened.write(content.toJson());
             }
         };
-        return new Right(lineage, () -> {});
+        return new WriterLock(lineage, () -> {});
     }
 
     @Override
-    public void requireTurn() {
-        if (note != null) {
-            note.requireOwn();
+    public void requireLeader() {
+        if (clusterLineage != null) {
+            clusterLineage.requireOwn();
         }
     }
 
@@ -106,12 +106,14 @@ public final class ClusterSource implements Source {
         } while (!takeTails(state, withoutOffsets, tails, deadline));
 
         List<PartitionSpec> partitions = Source.partitions(state);
-        Map<PartitionRef, ClusterLog> now = new LinkedHashMap<>();
+        Map<PartitionRef, ClusterSourceLog> now = new LinkedHashMap<>();
         List<String> incomplete = new ArrayList<>();
         Set<PartitionRef> unanswered = new HashSet<>();
         for (PartitionSpec spec : partitions) {
             Tail tail = tails.get(spec.ref());
-            now.put(spec.ref(), new ClusterLog(spec, tail, logs.get(spec.ref()), frames, cluster.reports(), clock));
+            now.put(
+                    spec.ref(),
+                    new ClusterSourceLog(spec, tail, logs.get(spec.ref()), frames, cluster.reports(), clock));
             if (tail == null || withoutOffsets.contains(spec.ref())) {
                 unanswered.add(spec.ref());
                 if (tail != null) {
@@ -120,7 +122,7 @@ public final class ClusterSource implements Source {
             }
         }
         logs = now;
-        silent = unanswered;
+        unresponsive = unanswered;
         frames.beginMoment(now.keySet());
         long epoch = tails.values().stream().mapToLong(Tail::epoch).max().orElse(0);
         return new Moment(millis, epoch, copyOf(state), offsets.copy(), List.copyOf(now.values()), incomplete);
@@ -146,7 +148,7 @@ public final class ClusterSource implements Source {
                     .filter(ArchivedCluster.OffsetChanges::complete)
                     .forEach(answer -> open.remove(answer.ref()));
             open.values().removeIf(this::isDeleted);
-            if (answers.isEmpty() && !awaitOwners(open.keySet(), silent, deadline)) {
+            if (answers.isEmpty() && !awaitOwners(open.keySet(), unresponsive, deadline)) {
                 break;
             }
             // A large state comes in several answers, and the next moment goes on with it.
@@ -184,7 +186,7 @@ public final class ClusterSource implements Source {
         if (hopeless.containsAll(open) || deadline.passed()) {
             return false;
         }
-        Deadline.in(ASK_AGAIN_AFTER).parkUntil(() -> false);
+        Deadline.in(RETRY_BACKOFF).parkUntil(() -> false);
         return true;
     }
 
@@ -198,15 +200,15 @@ public final class ClusterSource implements Source {
     }
 
     @Override
-    public Piece read(ArchivedLog log, Extent wanted, Room room) throws IOException {
-        ClusterLog now = logs.get(log.ref());
+    public Piece read(ArchivedLog log, Extent wanted, Buffer buffer) throws IOException {
+        ClusterSourceLog now = logs.get(log.ref());
         if (now == null || now.spec().incarnation() != log.incarnation()) {
-            throw new MomentPassedException("Partition " + log.ref() + " was deleted.");
+            throw new SourceChangedException("Partition " + log.ref() + " was deleted.");
         }
         now.requireFrom(wanted.segment());
         try {
-            return replay.read(now.spec(), log, wanted, room);
-        } catch (OtherFramesException e) {
+            return replay.read(now.spec(), log, wanted, buffer);
+        } catch (FrameMismatchException e) {
             // A new upload must not drop messages that only the archive still has.
             now.requireNoLoss(log);
             throw e;

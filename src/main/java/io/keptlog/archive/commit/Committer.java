@@ -56,7 +56,8 @@ public final class Committer implements Closeable {
     public record Confirmed(
             long number, Manifest.Summary summary, Map<PartitionRef, ArchivedLog> logs, Map<Long, Long> skippedEnds) {}
 
-    private record Session(Lineage lineage, Draft draft, Reconciler reconciler, Uploader uploader, Repacker repacker) {}
+    private record Session(
+            Lineage lineage, PendingCommit pending, Reconciler reconciler, Uploader uploader, Repacker repacker) {}
 
     private final ObjectStore store;
     private final Source source;
@@ -93,14 +94,14 @@ public final class Committer implements Closeable {
         }
         Lineage lineage = Lineage.open(store, source);
         Manifest committed = manifest(lineage);
-        var draft = new Draft(committed, store, throttle, lineage::nextNumber);
+        var pending = new PendingCommit(committed, store, throttle, lineage::nextNumber);
         var builder = new ObjectBuilder(source, settings.objectBytes);
         open = new Session(
                 lineage,
-                draft,
-                new Reconciler(draft, committed.summary(), skippedEnds, settings.keep),
-                new Uploader(draft, builder, throttle, settings.objectBytes / PACKS_PER_OBJECT_MAX),
-                new Repacker(draft, builder));
+                pending,
+                new Reconciler(pending, committed.summary(), skippedEnds, settings.keep),
+                new Uploader(pending, builder, throttle, settings.objectBytes / PACKS_PER_OBJECT_MAX),
+                new Repacker(pending, builder));
         checkedMillis = clock.millis();
         session = open;
         return open;
@@ -122,9 +123,9 @@ public final class Committer implements Closeable {
                 commit(open());
                 return;
             } catch (RefusedException e) {
-                source.requireTurn();
+                source.requireLeader();
                 throw e;
-            } catch (Source.MomentPassedException e) {
+            } catch (Source.SourceChangedException e) {
                 if (tries == MOMENTS_MAX) {
                     throw e;
                 }
@@ -158,7 +159,7 @@ public final class Committer implements Closeable {
         problems = Stream.concat(incomplete.stream(), open.repacker.problems().stream())
                 .limit(PROBLEMS_MAX)
                 .toList();
-        Manifest after = open.draft.manifest(summary, moment.catalog(), offsets);
+        Manifest after = open.pending.manifest(summary, moment.catalog(), offsets);
         boolean brokenChain = damaged.stream().anyMatch(key -> key.startsWith(Commit.PREFIX));
         if (brokenChain || open.lineage.needsFullManifest(moment.millis()) || differ(before, after)) {
             requireStillThere(open);
@@ -206,11 +207,11 @@ public final class Committer implements Closeable {
         }
     }
 
-    private Source.MomentPassedException reopen(String why) throws IOException {
+    private Source.SourceChangedException reopen(String why) throws IOException {
         LOG.warn("{} The archive is read again.", why);
         confirmed = null;
         close();
-        return new Source.MomentPassedException(why);
+        return new Source.SourceChangedException(why);
     }
 
     private void publish(Session open) {
@@ -219,7 +220,7 @@ public final class Committer implements Closeable {
             return;
         }
         Map<PartitionRef, ArchivedLog> logs = new HashMap<>(head.manifest().logs());
-        logs.values().removeIf(log -> !open.draft.matches(log));
+        logs.values().removeIf(log -> !open.pending.matches(log));
         confirmed = new Confirmed(head.header().number(), head.manifest().summary(), logs, Map.copyOf(skippedEnds));
         if (!damaged.isEmpty()) {
             Set<String> needed = head.manifest().objects().map(DataObject::key).collect(Collectors.toSet());
@@ -256,8 +257,8 @@ public final class Committer implements Closeable {
      *
      * @return the number of objects that were deleted
      */
-    public long clean(Throttle pace) throws IOException {
-        return clean(pace, clock.instant(), created).deletedObjects();
+    public long clean(Throttle rateLimiter) throws IOException {
+        return clean(rateLimiter, clock.instant(), created).deletedObjects();
     }
 
     /**
@@ -265,11 +266,11 @@ public final class Committer implements Closeable {
      *
      * @param steadySince the clock is known not to have jumped since then
      */
-    public Cleaner.Result clean(Throttle pace, Instant now, Instant steadySince) throws IOException {
+    public Cleaner.Result clean(Throttle rateLimiter, Instant now, Instant steadySince) throws IOException {
         Session open = session;
         return open == null || confirmed == null
                 ? Cleaner.Result.NOTHING
-                : new Cleaner(store, open.lineage, pace).clean(now, steadySince, settings.keep);
+                : new Cleaner(store, open.lineage, rateLimiter).clean(now, steadySince, settings.keep);
     }
 
     /**
@@ -277,7 +278,7 @@ public final class Committer implements Closeable {
      *
      * @return whether all was intact; false also when the archive was closed or read again meanwhile
      */
-    public boolean verify(Throttle pace) throws IOException {
+    public boolean verify(Throttle rateLimiter) throws IOException {
         Session open = session;
         Commits.State head = open == null ? null : open.lineage.head();
         if (open == null || head == null) {
@@ -288,22 +289,22 @@ public final class Committer implements Closeable {
         try {
             var unusedState = new Commits(store).state(head.header().number());
         } catch (DamagedArchiveException e) {
-            intact = noteDamage(Commit.key(head.header().number()), e);
+            intact = markDamaged(Commit.key(head.header().number()), e);
         }
         for (DataObject object : head.manifest().objects().toList()) {
-            pace.before(object.sizeBytes());
+            rateLimiter.before(object.sizeBytes());
             try {
                 object.verify(store, piece -> {});
             } catch (DamagedArchiveException e) {
                 // A long pass can outlast the object.
-                intact &= manifest(open.lineage).objects().noneMatch(object::equals) || noteDamage(object.key(), e);
+                intact &= manifest(open.lineage).objects().noneMatch(object::equals) || markDamaged(object.key(), e);
             }
         }
-        return intact && open.lineage.noteVerified(clock.millis());
+        return intact && open.lineage.persistVerified(clock.millis());
     }
 
     /** @return false */
-    private boolean noteDamage(String key, DamagedArchiveException e) {
+    private boolean markDamaged(String key, DamagedArchiveException e) {
         LOG.error("{} It is uploaded again.", e.getMessage());
         damaged.add(key);
         return false;

@@ -53,13 +53,18 @@ public final class DirectorySource implements FileSource {
             logs.add(log(spec));
         }
         if (!partitions.equals(Source.partitions(JournalImages.catalog(journal(JournalImages::readCatalog))))) {
-            throw new MomentPassedException("Partitions were created or deleted while the directory was read.");
+            throw new SourceChangedException("Partitions were created or deleted while the directory was read.");
         }
         long epoch = logs.stream()
                 .mapToLong(log -> log.end().epoch())
                 .reduce(data.epoch().orElse(0), Math::max);
         return new Moment(
-                millis, epoch, JournalCopy.of(catalog), JournalCopy.of(offsets), FileLog.of(this, logs), List.of());
+                millis,
+                epoch,
+                JournalCopy.of(catalog),
+                JournalCopy.of(offsets),
+                FileSourceLog.of(this, logs),
+                List.of());
     }
 
     private interface JournalReader {
@@ -71,7 +76,7 @@ public final class DirectorySource implements FileSource {
         try {
             return reader.read(files, data.root());
         } catch (IOException e) {
-            throw data.inUse() ? new MomentPassedException(String.valueOf(e.getMessage())) : e;
+            throw data.inUse() ? new SourceChangedException(String.valueOf(e.getMessage())) : e;
         }
     }
 

@@ -28,25 +28,25 @@ public interface FileSource extends Source {
     boolean wasRewritten(PartitionSpec partition);
 
     @Override
-    default Right openLineage(ArchiveMarker archive) throws IOException {
+    default WriterLock openLineage(ArchiveMarker archive) throws IOException {
         var file = new LineageFile(files(), dataDir(), archive);
         Closeable lock = files().lock(file.lockPath());
         if (lock == null) {
             throw new IOException(
                     "Another process is copying this data directory to this archive: its server, or a backup.");
         }
-        return new Right(file, lock);
+        return new WriterLock(file, lock);
     }
 
     @Override
-    default Piece read(ArchivedLog log, Extent wanted, Room room) throws IOException {
+    default Piece read(ArchivedLog log, Extent wanted, Buffer buffer) throws IOException {
         Path path = PartitionPaths.inPlace(dataDir(), log.ref()).log(wanted.segment());
         try (StoreFile file = files().open(path, FileLayer.Mode.READ)) {
-            int length = (int) Math.min(wanted.sizeBytes(), room.usualBytes());
-            Piece piece = read(file, log, wanted, room.take(length));
+            int length = (int) Math.min(wanted.sizeBytes(), buffer.usualBytes());
+            Piece piece = read(file, log, wanted, buffer.take(length));
             FrameHeader first = new FrameScanner(piece, log.incarnation()).headerAt(wanted.from());
             return first != null && first.frameLength() > length && first.frameLength() <= wanted.sizeBytes()
-                    ? read(file, log, wanted, room.take(first.frameLength()))
+                    ? read(file, log, wanted, buffer.take(first.frameLength()))
                     : piece;
         } catch (FileLayer.NoDescriptorException e) {
             throw e;

@@ -6,7 +6,7 @@ import io.keptlog.archive.format.Commit;
 import io.keptlog.archive.format.Commits;
 import io.keptlog.archive.format.DamagedArchiveException;
 import io.keptlog.archive.format.LineageFile;
-import io.keptlog.archive.format.LineageNote;
+import io.keptlog.archive.format.LineageStore;
 import io.keptlog.archive.format.Manifest;
 import io.keptlog.archive.format.ManifestChange;
 import io.keptlog.archive.store.ObjectStore;
@@ -40,11 +40,11 @@ final class Lineage implements Closeable {
     private final ObjectStore store;
     private final Commits commits;
     private final ArchiveMarker marker;
-    private final LineageNote file;
+    private final LineageStore file;
     private final Closeable lock;
     private final String id;
 
-    private volatile LineageFile.@Nullable Content noted;
+    private volatile LineageFile.@Nullable Content persisted;
 
     /** Null when the archive has no commit to build on. */
     private volatile Commits.@Nullable State head;
@@ -52,7 +52,7 @@ final class Lineage implements Closeable {
     /** Another lineage may then be using the file, so a thread that still has this one must change nothing. */
     private volatile boolean closed;
 
-    private @Nullable CommitSender sender;
+    private @Nullable CommitWriter sender;
     private long next = 1;
     private @Nullable Unconfirmed unconfirmed;
 
@@ -61,16 +61,16 @@ final class Lineage implements Closeable {
     /** @throws RefusedException nothing was written to the archive */
     static Lineage open(ObjectStore store, Source source) throws IOException {
         ArchiveMarker marker = ArchiveMarker.read(store);
-        Source.Right right = source.openLineage(marker);
+        Source.WriterLock writerLock = source.openLineage(marker);
         try {
-            return new Lineage(store, marker, right.note(), right.lock());
+            return new Lineage(store, marker, writerLock.lineage(), writerLock.lock());
         } catch (IOException | RuntimeException | Error e) {
-            right.lock().close();
+            writerLock.lock().close();
             throw e;
         }
     }
 
-    private Lineage(ObjectStore store, ArchiveMarker marker, LineageNote file, Closeable lock) throws IOException {
+    private Lineage(ObjectStore store, ArchiveMarker marker, LineageStore file, Closeable lock) throws IOException {
         this.store = store;
         this.commits = new Commits(store);
         this.marker = marker;
@@ -83,7 +83,7 @@ final class Lineage implements Closeable {
             throw new RefusedException(
                     "The archive belongs to another data directory or cluster. After a restore without --take-over, that is intended.");
         }
-        this.noted = content;
+        this.persisted = content;
         this.id = content == null ? ArchiveMarker.randomId() : content.lineage();
     }
 
@@ -129,9 +129,9 @@ final class Lineage implements Closeable {
     }
 
     /** The probe writes, so it is not a part of opening: a full store has to be opened before it can be cleaned up. */
-    private CommitSender sender() throws IOException {
+    private CommitWriter sender() throws IOException {
         if (sender == null) {
-            sender = CommitSender.probe(store, marker);
+            sender = CommitWriter.probe(store, marker);
         }
         return sender;
     }
@@ -157,7 +157,7 @@ final class Lineage implements Closeable {
     /** Whether no other writer has added to these commits. */
     boolean owns(Commits.Span span) throws IOException {
         Commits.State known = head;
-        LineageFile.Content own = noted;
+        LineageFile.Content own = persisted;
         return known != null
                 && own != null
                 && span.newest() >= known.header().number()
@@ -201,42 +201,42 @@ final class Lineage implements Closeable {
                         ManifestChange.between(before.manifest(), manifest));
         byte[] bytes = commit.encode();
         String hash = Commit.hash(bytes);
-        noteSent(hash);
+        persistSent(hash);
         unconfirmed = new Unconfirmed(new Commits.State(commit.header(), hash, manifest), bytes);
     }
 
-    private synchronized void noteSent(String hash) throws IOException {
-        LineageFile.Content before = noted;
+    private synchronized void persistSent(String hash) throws IOException {
+        LineageFile.Content before = persisted;
         List<String> earlier = before != null && before.sent() == next
                 ? Stream.concat(Stream.of(before.hash()), before.earlierHashes().stream())
                         .limit(EARLIER_HASHES_MAX)
                         .toList()
                 : List.of(hash);
-        note(new LineageFile.Content(id, next, hash, earlier, verifiedMillis()));
+        persist(new LineageFile.Content(id, next, hash, earlier, verifiedMillis()));
     }
 
     /** @return false when this lineage is closed, and nothing was noted */
-    synchronized boolean noteVerified(long millis) throws IOException {
+    synchronized boolean persistVerified(long millis) throws IOException {
         if (closed) {
             return false;
         }
-        LineageFile.Content before = Objects.requireNonNull(noted);
-        note(new LineageFile.Content(id, before.sent(), before.hash(), before.earlierHashes(), millis));
+        LineageFile.Content before = Objects.requireNonNull(persisted);
+        persist(new LineageFile.Content(id, before.sent(), before.hash(), before.earlierHashes(), millis));
         return true;
     }
 
-    private void note(LineageFile.Content content) throws IOException {
+    private void persist(LineageFile.Content content) throws IOException {
         requireOpen();
         try {
             file.write(content);
         } catch (IOException e) {
             throw new IOException("The data directory cannot record its place in the archive.", e);
         }
-        noted = content;
+        persisted = content;
     }
 
     long verifiedMillis() {
-        LineageFile.Content own = noted;
+        LineageFile.Content own = persisted;
         return own == null ? 0 : own.verifiedMillis();
     }
 
@@ -252,7 +252,7 @@ final class Lineage implements Closeable {
         }
         byte[] stored = sender().send(next, commit.bytes);
         if (!Arrays.equals(stored, commit.bytes)) {
-            if (Objects.requireNonNull(noted).isOwn(Commit.hash(stored))) {
+            if (Objects.requireNonNull(persisted).isOwn(Commit.hash(stored))) {
                 return false;
             }
             // Bytes that were garbled on their way here prove no other writer.

@@ -15,7 +15,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Reads frames from a source, verifies them, and compresses them into one object. Its two buffers are all the memory that an upload takes. For one thread. */
-final class ObjectBuilder implements Source.Room {
+final class ObjectBuilder implements Source.Buffer {
     private static final int SMALL_BYTES = 64 << 10;
     private static final int EXTRA_BYTES_MAX = 128 << 20;
 
@@ -49,7 +49,7 @@ final class ObjectBuilder implements Source.Room {
      * Adds the first frames of an extent that is archived already, at least one.
      *
      * @param before the point that they must follow, if it is known
-     * @throws Source.MomentPassedException the segment was deleted
+     * @throws Source.SourceChangedException the segment was deleted
      */
     Added add(ArchivedLog log, Extent wanted, @Nullable FrameChain before) throws IOException {
         return Objects.requireNonNull(add(log, () -> source.read(log, wanted, this), before));
@@ -67,7 +67,7 @@ final class ObjectBuilder implements Source.Room {
             return piece == null ? null : keepVerified(piece, before);
         } catch (Source.UnreadableException e) {
             if (!source.stillHas(log.ref(), log.incarnation(), e.segment())) {
-                throw new Source.MomentPassedException(
+                throw new Source.SourceChangedException(
                         "A segment of partition " + log.ref() + " was deleted during the upload.");
             }
             throw e;

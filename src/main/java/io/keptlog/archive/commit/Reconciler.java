@@ -26,7 +26,7 @@ final class Reconciler {
 
     private static final Logger LOG = LoggerFactory.getLogger(Reconciler.class);
 
-    private final Draft draft;
+    private final PendingCommit pending;
     private final Duration keep;
     private final List<Manifest.Hole> holes;
     private final Map<Long, Long> skippedEnds;
@@ -35,10 +35,10 @@ final class Reconciler {
     private long agedMillis;
 
     /** @param skippedEnds is kept up to date; see {@link Committer.Confirmed} */
-    Reconciler(Draft draft, Manifest.Summary committed, Map<Long, Long> skippedEnds, Duration keep) {
+    Reconciler(PendingCommit pending, Manifest.Summary committed, Map<Long, Long> skippedEnds, Duration keep) {
         this.skippedEnds = skippedEnds;
 
-        this.draft = draft;
+        this.pending = pending;
         this.keep = keep;
         this.holes = new ArrayList<>(committed.holes());
         this.agedMillis = committed.momentMillis();
@@ -56,14 +56,14 @@ final class Reconciler {
      */
     List<SourceLog> reconcile(Source.Moment moment, Commits.@Nullable State head, List<String> problems)
             throws IOException {
-        draft.retain(moment.logs().stream().map(log -> log.spec().ref()).collect(Collectors.toSet()));
+        pending.retain(moment.logs().stream().map(log -> log.spec().ref()).collect(Collectors.toSet()));
         skippedEnds
                 .keySet()
-                .retainAll(draft.logs().stream().map(ArchivedLog::copy).collect(Collectors.toSet()));
+                .retainAll(pending.logs().stream().map(ArchivedLog::copy).collect(Collectors.toSet()));
         ageHoles(moment.millis());
         List<SourceLog> usable = new ArrayList<>();
         for (SourceLog local : moment.logs()) {
-            ArchivedLog log = draft.find(local.spec().ref());
+            ArchivedLog log = pending.find(local.spec().ref());
             if (log == null || log.incarnation() != local.spec().incarnation()) {
                 log = begin(local.spec());
             }
@@ -82,7 +82,7 @@ final class Reconciler {
             SourceLog local, ArchivedLog archived, @Nullable Manifest committed, long nowMillis, List<String> problems)
             throws IOException {
         String damage = local.damage();
-        boolean continues = local.isReadable() && local.continues(archived, draft.matches(archived));
+        boolean continues = local.isReadable() && local.continues(archived, pending.matches(archived));
         if (damage != null && !continues) {
             problems.add(keepsCopy(archived, damage));
             return false;
@@ -97,10 +97,10 @@ final class Reconciler {
             problems.add("Partition " + log.ref() + " " + damage + ", and is archived only below offset "
                     + local.endOffset() + ".");
         }
-        draft.markMatching(log);
-        if (draft.wantsRenewal(log)) {
+        pending.markMatching(log);
+        if (pending.wantsRenewal(log)) {
             LOG.info("Partition {} is uploaded again, so that its older objects can expire", log.ref());
-            log = draft.renew(log, local.spec());
+            log = pending.renew(log, local.spec());
         }
         FrameChain start = local.start(log);
         if (start.endOffset() > log.firstOffset()) {
@@ -127,8 +127,8 @@ final class Reconciler {
 
     private ArchivedLog begin(PartitionSpec spec) {
         ArchivedLog log = ArchivedLog.empty(spec);
-        draft.put(log);
-        draft.markMatching(log);
+        pending.put(log);
+        pending.markMatching(log);
         return log;
     }
 
@@ -149,6 +149,6 @@ final class Reconciler {
             holes.add(hole);
             holes.subList(0, Math.max(0, holes.size() - HOLES_MAX)).clear();
         }
-        draft.put(log.from(start, onRequest));
+        pending.put(log.from(start, onRequest));
     }
 }

@@ -30,7 +30,7 @@ final class Repacker {
 
     private static final Duration RETRY_AFTER = Duration.ofHours(1);
 
-    private final Draft draft;
+    private final PendingCommit pending;
     private final ObjectBuilder builder;
 
     /** Partitions whose local frames cannot be read, by copy. They keep their old objects. */
@@ -38,13 +38,13 @@ final class Repacker {
 
     private record Failure(long atMillis, String text) {}
 
-    Repacker(Draft draft, ObjectBuilder builder) {
-        this.draft = draft;
+    Repacker(PendingCommit pending, ObjectBuilder builder) {
+        this.pending = pending;
         this.builder = builder;
     }
 
     List<String> problems() {
-        return draft.logs().stream()
+        return pending.logs().stream()
                 .map(log -> failures.get(log.copy()))
                 .filter(Objects::nonNull)
                 .map(Failure::text)
@@ -59,7 +59,7 @@ final class Repacker {
      */
     boolean step(Set<String> damaged, long nowMillis) throws IOException {
         failures.values().removeIf(failure -> Math.abs(nowMillis - failure.atMillis) >= RETRY_AFTER.toMillis());
-        List<DataObject> mixed = draft.mixed();
+        List<DataObject> mixed = pending.mixed();
         long tooMany = mixed.size() > MIXED_OBJECTS_MAX
                 ? DataObject.commitOf(
                         mixed.get(mixed.size() - MIXED_OBJECTS_MAX).key())
@@ -69,8 +69,8 @@ final class Repacker {
                 : mixed.stream()
                         .filter(object -> damaged.contains(object.key()))
                         .toList();
-        for (ArchivedLog log : draft.logs()) {
-            if (!draft.matches(log) || failures.containsKey(log.copy())) {
+        for (ArchivedLog log : pending.logs()) {
+            if (!pending.matches(log) || failures.containsKey(log.copy())) {
                 continue;
             }
             Pack broken = damaged.isEmpty()
@@ -89,9 +89,9 @@ final class Repacker {
             if (broken != null || due) {
                 try {
                     repack(log, broken);
-                } catch (Source.UnreadableException | Source.OtherFramesException e) {
-                    if (e instanceof Source.OtherFramesException) {
-                        draft.requestRenewal(log);
+                } catch (Source.UnreadableException | Source.FrameMismatchException e) {
+                    if (e instanceof Source.FrameMismatchException) {
+                        pending.requestRenewal(log);
                     }
                     failures.put(
                             log.copy(),
@@ -99,7 +99,7 @@ final class Repacker {
                                     nowMillis,
                                     "Partition " + log.ref() + " cannot be repacked: " + e.getMessage()
                                             + ". The archive keeps what it has."));
-                } catch (Source.MomentPassedException e) {
+                } catch (Source.SourceChangedException e) {
                     // Retention was quicker. The next commit forgets the segment; until then, other partitions get
                     // their turn.
                     continue;
@@ -124,7 +124,7 @@ final class Repacker {
             long at = extent.from();
             while (at < extent.to() && (broken != null || !builder.isFull())) {
                 ObjectBuilder.Added added = builder.add(log, new Extent(extent.segment(), at, extent.to()), chain);
-                Draft.join(taken, added.extent());
+                PendingCommit.join(taken, added.extent());
                 chain = added.end();
                 at = added.extent().to();
             }
@@ -133,8 +133,8 @@ final class Repacker {
         List<Pack> packs = new ArrayList<>(log.packs());
         packs.remove(broken);
         if (!taken.isEmpty()) {
-            packs.add(new Pack(draft.upload(builder), taken));
+            packs.add(new Pack(pending.upload(builder), taken));
         }
-        draft.put(log.withObjects(packs, broken == null && all ? null : log.mixed()));
+        pending.put(log.withObjects(packs, broken == null && all ? null : log.mixed()));
     }
 }

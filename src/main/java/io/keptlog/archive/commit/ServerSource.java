@@ -87,7 +87,12 @@ public final class ServerSource implements FileSource {
             synced.add(synced(files, deadline, incomplete));
         }
         return new Moment(
-                taken.millis(), taken.epoch(), taken.catalog(), taken.offsets(), FileLog.of(this, synced), incomplete);
+                taken.millis(),
+                taken.epoch(),
+                taken.catalog(),
+                taken.offsets(),
+                FileSourceLog.of(this, synced),
+                incomplete);
     }
 
     private Taken take(CatalogState state) {
@@ -113,7 +118,7 @@ public final class ServerSource implements FileSource {
     }
 
     /** A log whose fsync has failed must not keep the others out of the archive: that is when the disk is about to be lost. */
-    private LogFiles synced(LogFiles files, Deadline deadline, List<String> incomplete) throws MomentPassedException {
+    private LogFiles synced(LogFiles files, Deadline deadline, List<String> incomplete) throws SourceChangedException {
         PartitionSpec spec = files.spec();
         long end = files.end().endOffset();
         if (end == 0 || files.damaged()) {
@@ -138,9 +143,9 @@ public final class ServerSource implements FileSource {
         return stillOpen(files);
     }
 
-    private LogFiles stillOpen(LogFiles files) throws MomentPassedException {
+    private LogFiles stillOpen(LogFiles files) throws SourceChangedException {
         if (open(files.spec().ref(), files.spec().incarnation()) == null) {
-            throw new MomentPassedException("Partition " + files.spec().ref() + " was deleted.");
+            throw new SourceChangedException("Partition " + files.spec().ref() + " was deleted.");
         }
         return files;
     }

@@ -5,7 +5,7 @@ import io.keptlog.archive.format.ArchiveMarker;
 import io.keptlog.archive.format.ArchivedLog;
 import io.keptlog.archive.format.ArchivedLog.Extent;
 import io.keptlog.archive.format.JournalCopy;
-import io.keptlog.archive.format.LineageNote;
+import io.keptlog.archive.format.LineageStore;
 import io.keptlog.archive.format.Piece;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
@@ -19,16 +19,16 @@ import org.jspecify.annotations.Nullable;
 /** The data directory or cluster that is being archived. For one thread. */
 public interface Source {
     /** Takes the right to continue this archive, which no other writer has until it is closed. */
-    Right openLineage(ArchiveMarker archive) throws IOException;
+    WriterLock openLineage(ArchiveMarker archive) throws IOException;
 
     /** Throws if another writer of the same source has taken this one's place, and may have written what this one takes for foreign commits. */
-    default void requireTurn() throws IOException {}
+    default void requireLeader() throws IOException {}
 
     /**
      * Takes the consumer offsets and claims, and then the end of every log. So whatever was written before a job was acknowledged is in every moment
      * that has the acknowledgement.
      *
-     * @throws MomentPassedException try again
+     * @throws SourceChangedException try again
      */
     Moment capture() throws IOException;
 
@@ -36,9 +36,9 @@ public interface Source {
      * Reads the first frames of an extent that is archived already, with the same bytes.
      *
      * @throws UnreadableException it may work later
-     * @throws OtherFramesException it never will
+     * @throws FrameMismatchException it never will
      */
-    Piece read(ArchivedLog log, Extent wanted, Room room) throws IOException;
+    Piece read(ArchivedLog log, Extent wanted, Buffer buffer) throws IOException;
 
     /** The bytes that {@link #read} has had to read so far besides those that it was asked for. */
     default long extraBytesRead() {
@@ -49,10 +49,10 @@ public interface Source {
     boolean stillHas(PartitionRef ref, long incarnation, long segment) throws IOException;
 
     /** See {@link #openLineage}. */
-    record Right(LineageNote note, Closeable lock) {}
+    record WriterLock(LineageStore lineage, Closeable lock) {}
 
     /** Memory for the frames of one piece. */
-    interface Room {
+    interface Buffer {
         /** A piece has more only if its first frame is larger. */
         int usualBytes();
 
@@ -74,8 +74,8 @@ public interface Source {
             List<String> incomplete) {}
 
     /** Messages were deleted or replaced under the reader. A new moment does not have them. */
-    final class MomentPassedException extends IOException {
-        public MomentPassedException(String what) {
+    final class SourceChangedException extends IOException {
+        public SourceChangedException(String what) {
             super(what);
         }
     }
@@ -102,8 +102,8 @@ public interface Source {
     }
 
     /** The source has the messages, but not in the frames that the archive has. */
-    final class OtherFramesException extends IOException {
-        OtherFramesException(long segment) {
+    final class FrameMismatchException extends IOException {
+        FrameMismatchException(long segment) {
             super("the segment at offset " + segment + " is stored in other frames now");
         }
     }

@@ -46,7 +46,7 @@ public interface SourceLog {
 
     /** Reads the frames that follow the archived log; null when it has all. */
     @Nullable
-    Piece next(ArchivedLog log, Source.Room room) throws IOException;
+    Piece next(ArchivedLog log, Source.Buffer buffer) throws IOException;
 
     /** The segment of the piece that was read last, up to this position. */
     ArchivedLog.Segment segment(long baseOffset, long endPosition) throws IOException;

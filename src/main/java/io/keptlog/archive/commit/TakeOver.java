@@ -20,7 +20,7 @@ public final class TakeOver {
     private static final int TRIES = 100;
 
     private final Commits commits;
-    private final CommitSender sender;
+    private final CommitWriter sender;
     private final InstantSource clock;
     private final String id = ArchiveMarker.randomId();
     private long fence;
@@ -28,7 +28,7 @@ public final class TakeOver {
 
     public TakeOver(ObjectStore store, ArchiveMarker marker, InstantSource clock) throws IOException {
         this.commits = new Commits(store);
-        this.sender = CommitSender.probe(store, marker);
+        this.sender = CommitWriter.probe(store, marker);
         this.clock = clock;
     }
 

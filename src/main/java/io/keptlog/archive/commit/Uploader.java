@@ -19,7 +19,7 @@ import java.util.stream.Stream;
  */
 final class Uploader {
 
-    private final Draft draft;
+    private final PendingCommit pending;
     private final ObjectBuilder builder;
     private final Throttle throttle;
     private final long packMinBytes;
@@ -32,8 +32,8 @@ final class Uploader {
     /** When the work on the object in the builder began. */
     private long beganNanos;
 
-    Uploader(Draft draft, ObjectBuilder builder, Throttle throttle, long packMinBytes) {
-        this.draft = draft;
+    Uploader(PendingCommit pending, ObjectBuilder builder, Throttle throttle, long packMinBytes) {
+        this.pending = pending;
         this.builder = builder;
         this.throttle = throttle;
         this.packMinBytes = packMinBytes;
@@ -47,7 +47,7 @@ final class Uploader {
         extents.clear();
         List<SourceLog> large = new ArrayList<>();
         for (SourceLog from : logs) {
-            if (from.missingBytes(draft.get(from.spec().ref())) >= packMinBytes) {
+            if (from.missingBytes(pending.get(from.spec().ref())) >= packMinBytes) {
                 large.add(from);
             } else {
                 add(from, false, nowMillis, incomplete);
@@ -61,16 +61,16 @@ final class Uploader {
     }
 
     private void add(SourceLog from, boolean alone, long nowMillis, List<String> incomplete) throws IOException {
-        ArchivedLog log = draft.get(from.spec().ref());
+        ArchivedLog log = pending.get(from.spec().ref());
         long triedNanos = System.nanoTime();
         try {
             for (var added = builder.addNext(log, from); added != null; added = builder.addNext(log, from)) {
                 log = grown(log, added, from);
                 staged.put(log.ref(), log);
-                Draft.join(extents, added.extent());
+                PendingCommit.join(extents, added.extent());
                 if (builder.isFull()) {
                     flush(alone, nowMillis);
-                    log = draft.get(log.ref());
+                    log = pending.get(log.ref());
                 }
                 triedNanos = System.nanoTime();
             }
@@ -100,19 +100,19 @@ final class Uploader {
             return;
         }
         long frameBytes = builder.frameBytes();
-        DataObject object = draft.upload(builder);
+        DataObject object = pending.upload(builder);
         throttle.uploaded(frameBytes, System.nanoTime() - beganNanos);
         beganNanos = System.nanoTime();
         long commit = DataObject.commitOf(object.key());
         for (ArchivedLog log : staged.values()) {
             ArchivedLog.Mixed before = log.mixed();
             if (alone) {
-                draft.put(log.withObjects(
+                pending.put(log.withObjects(
                         Stream.concat(log.packs().stream(), Stream.of(new Pack(object, extents)))
                                 .toList(),
                         before));
             } else {
-                draft.put(log.withObjects(
+                pending.put(log.withObjects(
                         log.packs(),
                         before == null
                                 ? new ArchivedLog.Mixed(commit, commit, nowMillis)
@@ -120,7 +120,7 @@ final class Uploader {
             }
         }
         if (!alone) {
-            draft.mixed().add(object);
+            pending.mixed().add(object);
         }
         staged.clear();
         extents.clear();

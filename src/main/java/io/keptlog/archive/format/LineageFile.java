@@ -28,7 +28,7 @@ import tools.jackson.databind.json.JsonMapper;
  * 104  u64  Unix time in milliseconds at which the archive was last verified, or 0
  * </pre>
  */
-public final class LineageFile implements LineageNote {
+public final class LineageFile implements LineageStore {
     private static final int MAGIC = 0x4C_41_4C_4B;
     private static final int SLOT_BYTES = 4096;
     private static final int USED_BYTES = 112;

@@ -61,7 +61,7 @@ final class ClusterTarget implements Target {
                 throw new IOException("The cluster at " + cluster.metadataUri()
                         + " has no standby and no unfinished restore. Nothing was changed.");
             }
-            Plan plan = note(cluster, PLAN, Plan.class);
+            RestorePlan plan = checkpoint(cluster, PLAN, RestorePlan.class);
             if (plan != null) {
                 cluster.putLineage(plan.archive(), null);
             }
@@ -71,8 +71,8 @@ final class ClusterTarget implements Target {
         }
     }
 
-    private static <T> @Nullable T note(ClusterWriter cluster, String name, Class<T> type) throws IOException {
-        byte[] bytes = cluster.note(name);
+    private static <T> @Nullable T checkpoint(ClusterWriter cluster, String name, Class<T> type) throws IOException {
+        byte[] bytes = cluster.checkpoint(name);
         try {
             return bytes == null ? null : JsonMapper.shared().readValue(bytes, type);
         } catch (JacksonException e) {
@@ -80,8 +80,8 @@ final class ClusterTarget implements Target {
         }
     }
 
-    private void putNote(String name, Object note) {
-        cluster.putNote(name, JsonMapper.shared().writeValueAsBytes(note));
+    private void putCheckpoint(String name, Object checkpoint) {
+        cluster.putCheckpoint(name, JsonMapper.shared().writeValueAsBytes(checkpoint));
     }
 
     @Override
@@ -96,32 +96,33 @@ final class ClusterTarget implements Target {
 
     /** Brokers start as soon as the catalog is there, so nobody may have repeated a restore that was killed after that. */
     @Override
-    public @Nullable RestoreReport finish(Predicate<Plan> isOwn) throws IOException {
-        Plan done = cluster.isReserved() ? null : plan();
-        RestoreReport report = done == null || !isOwn.test(done) ? null : note(cluster, REPORT, RestoreReport.class);
+    public @Nullable RestoreReport finish(Predicate<RestorePlan> isOwn) throws IOException {
+        RestorePlan done = cluster.isReserved() ? null : plan();
+        RestoreReport report =
+                done == null || !isOwn.test(done) ? null : checkpoint(cluster, REPORT, RestoreReport.class);
         if (report == null) {
             cluster.requireEmpty();
         } else {
-            cluster.dropNotes();
+            cluster.dropCheckpoints();
         }
         return report;
     }
 
     @Override
-    public @Nullable Plan plan() throws IOException {
-        return note(cluster, PLAN, Plan.class);
+    public @Nullable RestorePlan plan() throws IOException {
+        return checkpoint(cluster, PLAN, RestorePlan.class);
     }
 
     /** A manifest may be too large for ZooKeeper, so only the number of the commit is kept. */
     @Override
-    public Follower follower(ArchiveMarker marker) throws IOException {
-        Long followed = note(cluster, FOLLOWED, Long.class);
-        return new Follower(store, marker, null, followed == null ? 0 : followed);
+    public CommitFollower follower(ArchiveMarker marker) throws IOException {
+        Long followed = checkpoint(cluster, FOLLOWED, Long.class);
+        return new CommitFollower(store, marker, null, followed == null ? 0 : followed);
     }
 
     @Override
     public void saveFollowed(Commits.State state) {
-        putNote(FOLLOWED, state.header().number());
+        putCheckpoint(FOLLOWED, state.header().number());
     }
 
     @Override
@@ -146,8 +147,8 @@ final class ClusterTarget implements Target {
     }
 
     @Override
-    public void begin(Plan plan) {
-        putNote(PLAN, plan);
+    public void begin(RestorePlan plan) {
+        putCheckpoint(PLAN, plan);
     }
 
     @Override
@@ -157,20 +158,20 @@ final class ClusterTarget implements Target {
 
     @Override
     public void beginStandby(ArchiveMarker marker) throws IOException {
-        Plan plan = plan();
+        RestorePlan plan = plan();
         if (plan != null && !plan.archive().equals(marker.id())) {
             throw new IOException("The cluster at " + address() + " has a standby or an unfinished restore of another"
                     + " archive. 'keptlog restore --abandon' deletes it.");
         }
         clear(marker);
-        begin(Plan.ofStandby(marker.id()));
+        begin(RestorePlan.ofStandby(marker.id()));
     }
 
     /** The lock ends with the session, and somebody may have taken over meanwhile. */
     @Override
     public void continueStandby(ArchiveMarker marker) throws IOException {
         lock(cluster);
-        if (!cluster.isReserved() || !Plan.ofStandby(marker.id()).equals(plan())) {
+        if (!cluster.isReserved() || !RestorePlan.ofStandby(marker.id()).equals(plan())) {
             cluster.unlock();
             throw new IOException(
                     "Another restore has taken the cluster at " + address() + " over. Stop this standby.");
@@ -195,11 +196,12 @@ final class ClusterTarget implements Target {
 
     @Override
     public Built build(Manifest manifest, CatalogState catalog, long epoch, RecoveryReport report) throws IOException {
-        List<LogCopy> logs = transfer.finish(offsets(manifest), epoch);
-        List<LogCopy> lossy = logs.stream().filter(log -> !log.lost().isEmpty()).toList();
+        List<ClusterLogRestorer> logs = transfer.finish(offsets(manifest), epoch);
+        List<ClusterLogRestorer> lossy =
+                logs.stream().filter(log -> !log.lost().isEmpty()).toList();
         List<RecoveryReport> reports = new ArrayList<>();
         List<String> missing = new ArrayList<>();
-        for (LogCopy log : lossy.subList(0, Math.min(lossy.size(), LOSSES_NAMED_MAX))) {
+        for (ClusterLogRestorer log : lossy.subList(0, Math.min(lossy.size(), LOSSES_NAMED_MAX))) {
             RecoveryReport loss = loss(log, report);
             reports.add(loss);
             missing.add(loss.detail());
@@ -218,7 +220,7 @@ final class ClusterTarget implements Target {
         return new Built(epoch, lostMessages, missing, cluster.warnings(catalog));
     }
 
-    private static RecoveryReport loss(LogCopy log, RecoveryReport restore) {
+    private static RecoveryReport loss(ClusterLogRestorer log, RecoveryReport restore) {
         List<Gap> lost = log.lost();
         String ranges = lost.stream()
                 .limit(GAPS_NAMED_MAX)
@@ -245,7 +247,7 @@ final class ClusterTarget implements Target {
 
     @Override
     public void complete(CatalogState catalog, RestoreReport report) {
-        putNote(REPORT, report);
+        putCheckpoint(REPORT, report);
         cluster.publish(catalog);
     }
 

@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  * Brings the partitions in a cluster to a commit. Ledgers can only be appended to, so this reads each object twice: {@link #fetch} verifies the frames and
  * finds out where they are and what does not fit, and a round of writing then reads them in their order. Nothing is kept on a local disk.
  */
-final class ClusterTransfer implements Transfer, ObjectSearch.Receiver {
+final class ClusterTransfer implements Transfer, ObjectFetcher.Receiver {
     /** Of the heap, for an object that is being written, one that is being fetched, and the same again as garbage. */
     private static final long THREAD_BYTES = 96 << 20;
 
@@ -44,19 +44,19 @@ final class ClusterTransfer implements Transfer, ObjectSearch.Receiver {
     private static final int PARTITIONS_AT_ONCE = 16;
 
     private static final int SHARES_MAX = 32;
-    private static final int MISFITS_NAMED_MAX = 50;
-    private static final Place AFTER_ALL = new Place(Long.MAX_VALUE, Long.MAX_VALUE);
+    private static final int PROBLEMS_NAMED_MAX = 50;
+    private static final SegmentPosition AFTER_ALL = new SegmentPosition(Long.MAX_VALUE, Long.MAX_VALUE);
 
     private final ObjectStore store;
     private final ClusterWriter cluster;
     private final Restore.Listener listener;
     private final int threads;
-    private final ObjectSearch search;
+    private final ObjectFetcher fetcher;
 
     /** In the order of the catalog. */
-    private Map<Tombstone, LogCopy> logs = Map.of();
+    private Map<Tombstone, ClusterLogRestorer> logs = Map.of();
 
-    private Map<Long, LogCopy> byCopy = Map.of();
+    private Map<Long, ClusterLogRestorer> byCopy = Map.of();
     /** The notes of partitions in the cluster that the commit does not have; null before the first aim. */
     private @Nullable Map<Tombstone, byte[]> others;
 
@@ -72,29 +72,31 @@ final class ClusterTransfer implements Transfer, ObjectSearch.Receiver {
         this.cluster = cluster;
         this.listener = listener;
         this.threads = Math.clamp(Runtime.getRuntime().maxMemory() / THREAD_BYTES, 1, store.parallelism());
-        this.search = new ObjectSearch(store, threads, this);
+        this.fetcher = new ObjectFetcher(store, threads, this);
     }
 
     @Override
-    public void aimAt(List<ArchivedLog> wanted, Commits.State state) throws IOException {
-        aim(wanted, state);
+    public void setTargetCommit(List<ArchivedLog> wanted, Commits.State state) throws IOException {
+        retarget(wanted, state);
         long total = wanted.stream().mapToLong(ArchivedLog::sizeBytes).sum();
         listener.begins(total);
         listener.advanced(total - lackingBytes());
     }
 
     private long lackingBytes() {
-        return logs.values().stream().mapToLong(LogCopy::lackingBytes).sum();
+        return logs.values().stream()
+                .mapToLong(ClusterLogRestorer::lackingBytes)
+                .sum();
     }
 
-    private void aim(List<ArchivedLog> wanted, Commits.State state) throws IOException {
-        Map<Tombstone, byte[]> notes = others == null ? new HashMap<>(cluster.partitionNotes()) : others;
-        others = notes;
+    private void retarget(List<ArchivedLog> wanted, Commits.State state) throws IOException {
+        Map<Tombstone, byte[]> checkpoints = others == null ? new HashMap<>(cluster.partitionCheckpoints()) : others;
+        others = checkpoints;
         catalog = state.manifest().catalogState();
         commit = state.header().number();
         manifests.clear();
-        search.forgetFailures();
-        Map<Tombstone, LogCopy> before = new HashMap<>(logs);
+        fetcher.forgetFailures();
+        Map<Tombstone, ClusterLogRestorer> before = new HashMap<>(logs);
         logs = new LinkedHashMap<>();
         byCopy = new HashMap<>();
         boolean readAgain = false;
@@ -102,50 +104,51 @@ final class ClusterTransfer implements Transfer, ObjectSearch.Receiver {
             var id = new Tombstone(log.ref(), log.incarnation());
             PartitionSpec spec = catalog.findPartition(log.ref());
             if (spec != null && spec.incarnation() == log.incarnation()) {
-                LogCopy known = before.remove(id);
-                LogCopy copy = known == null ? new LogCopy(cluster, spec, log, notes.remove(id)) : known;
-                readAgain |= copy.aimAt(log, Download.history(state.header())) || known == null;
+                ClusterLogRestorer known = before.remove(id);
+                ClusterLogRestorer copy =
+                        known == null ? new ClusterLogRestorer(cluster, spec, log, checkpoints.remove(id)) : known;
+                readAgain |= copy.setTargetCommit(log, DirectoryTransfer.history(state.header())) || known == null;
                 logs.put(id, copy);
                 byCopy.put(log.copy(), copy);
             }
         }
         before.forEach((id, gone) -> {
             gone.close();
-            notes.put(id, new byte[0]);
+            checkpoints.put(id, new byte[0]);
         });
         if (readAgain) {
-            search.forgetUsed();
+            fetcher.forgetUsed();
         }
     }
 
     /** Reads all frames that the cluster lacks, and fails with a list of what it cannot take. What was found serves the next aim too. */
     void requireFit(List<ArchivedLog> wanted, Commits.State state, CatalogState restored, boolean acceptLoss)
             throws IOException {
-        aim(wanted, state);
-        List<String> misfits = misfits(restored);
+        retarget(wanted, state);
+        List<String> incompatibilities = incompatibilities(restored);
         if (!acceptLoss) {
             listener.checks(lackingBytes());
             fetch(state.manifest());
-            misfits.addAll(tooLarge());
+            incompatibilities.addAll(tooLarge());
         }
-        requireNone(misfits);
+        requireNone(incompatibilities);
     }
 
-    private List<String> misfits(CatalogState restored) {
+    private List<String> incompatibilities(CatalogState restored) {
         Map<PartitionSpec, Integer> segments = new LinkedHashMap<>();
         logs.values()
                 .forEach(log -> segments.put(log.spec(), log.log().segments().size()));
-        return new ArrayList<>(cluster.misfits(restored, segments));
+        return new ArrayList<>(cluster.incompatibilities(restored, segments));
     }
 
     private List<String> tooLarge() {
-        List<String> misfits = new ArrayList<>();
-        for (LogCopy log : logs.values()) {
+        List<String> incompatibilities = new ArrayList<>();
+        for (ClusterLogRestorer log : logs.values()) {
             NavigableSet<Long> offsets = log.sources().tooLarge();
             if (!offsets.isEmpty()) {
                 PartitionRef ref = log.spec().ref();
                 StreamEntry stream = Objects.requireNonNull(catalog.streams().get(ref.streamId()));
-                misfits.add("Partition " + ref.partitionId() + " of '" + stream.name() + "/"
+                incompatibilities.add("Partition " + ref.partitionId() + " of '" + stream.name() + "/"
                         + Objects.requireNonNull(stream.topics().get(ref.topicId()))
                                 .name() + "' has "
                         + (offsets.size() == 1
@@ -156,27 +159,27 @@ final class ClusterTransfer implements Transfer, ObjectSearch.Receiver {
                         + ". Delete those messages on the server, or leave them out with --accept-loss.");
             }
         }
-        return misfits;
+        return incompatibilities;
     }
 
-    private static void requireNone(List<String> misfits) throws Restore.MisfitException {
-        if (!misfits.isEmpty()) {
-            throw new Restore.MisfitException("The archive does not fit into the cluster:\n- "
-                    + String.join("\n- ", Restore.atMost(MISFITS_NAMED_MAX, misfits)));
+    private static void requireNone(List<String> incompatibilities) throws Restore.IncompatibleArchiveException {
+        if (!incompatibilities.isEmpty()) {
+            throw new Restore.IncompatibleArchiveException("The archive does not fit into the cluster:\n- "
+                    + String.join("\n- ", Restore.atMost(PROBLEMS_NAMED_MAX, incompatibilities)));
         }
     }
 
     @Override
     public void fetch(Manifest manifest) throws IOException {
         manifests.add(manifest);
-        search(manifest);
+        fetchMissing(manifest);
     }
 
-    private void search(Manifest manifest) throws IOException {
-        search.fetch(
+    private void fetchMissing(Manifest manifest) throws IOException {
+        fetcher.fetch(
                 manifest.logs().values().stream()
                         .filter(log -> {
-                            LogCopy copy = byCopy.get(log.copy());
+                            ClusterLogRestorer copy = byCopy.get(log.copy());
                             return copy != null && copy.sources().hasHoles();
                         })
                         .toList(),
@@ -185,40 +188,40 @@ final class ClusterTransfer implements Transfer, ObjectSearch.Receiver {
 
     @Override
     public boolean lacks(ArchivedLog log, List<ArchivedLog.Extent> extents) {
-        LogCopy copy = byCopy.get(log.copy());
+        ClusterLogRestorer copy = byCopy.get(log.copy());
         return copy != null && copy.sources().lacksAny(extents);
     }
 
     @Override
     public void piece(Piece piece, DataObject object, boolean isPack) throws IOException {
-        LogCopy copy = copyOf(piece);
+        ClusterLogRestorer copy = copyOf(piece);
         if (copy != null) {
             copy.sources().examine(piece, object, isPack);
         }
     }
 
-    private @Nullable LogCopy copyOf(Piece piece) {
-        LogCopy copy = byCopy.get(piece.copy());
+    private @Nullable ClusterLogRestorer copyOf(Piece piece) {
+        ClusterLogRestorer copy = byCopy.get(piece.copy());
         return copy != null && copy.spec().incarnation() == piece.incarnation() ? copy : null;
     }
 
     @Override
-    public void dropUnproven(Manifest manifest) throws IOException {
+    public void dropUntrusted(Manifest manifest) throws IOException {
         lossAccepted = true;
-        beginAgain(broken().stream().filter(log -> !log.isProven()).toList());
+        beginAgain(broken().stream().filter(log -> !log.isTrusted()).toList());
     }
 
-    private void beginAgain(List<LogCopy> some) throws IOException {
+    private void beginAgain(List<ClusterLogRestorer> some) throws IOException {
         if (!some.isEmpty()) {
-            some.forEach(LogCopy::beginAgain);
-            search.forgetUsed();
+            some.forEach(ClusterLogRestorer::beginAgain);
+            fetcher.forgetUsed();
             for (Manifest manifest : manifests) {
-                search(manifest);
+                fetchMissing(manifest);
             }
         }
     }
 
-    private List<LogCopy> broken() {
+    private List<ClusterLogRestorer> broken() {
         return logs.values().stream().filter(log -> log.sources().isBroken()).toList();
     }
 
@@ -229,16 +232,16 @@ final class ClusterTransfer implements Transfer, ObjectSearch.Receiver {
 
     @Override
     public boolean hasFailed(String key) {
-        return search.hasFailed(key);
+        return fetcher.hasFailed(key);
     }
 
     @Override
     public String loss() {
-        List<LogCopy> holed =
+        List<ClusterLogRestorer> holed =
                 broken().stream().filter(log -> log.sources().hasHoles()).toList();
-        List<String> sentences = new ArrayList<>(Restore.atMost(MISFITS_NAMED_MAX, tooLarge()));
+        List<String> sentences = new ArrayList<>(Restore.atMost(PROBLEMS_NAMED_MAX, tooLarge()));
         if (!holed.isEmpty()) {
-            sentences.add(search.failures() + "Messages are missing in " + holed.size() + " of " + logs.size()
+            sentences.add(fetcher.failures() + "Messages are missing in " + holed.size() + " of " + logs.size()
                     + " partitions, such as " + holed.getFirst().spec().ref() + ".");
         }
         return String.join(" ", sentences);
@@ -250,12 +253,12 @@ final class ClusterTransfer implements Transfer, ObjectSearch.Receiver {
     }
 
     /** Writes all that is left, and the consumer offsets. Returns the partitions, closed. */
-    List<LogCopy> finish(ArchivedOffsets offsets, long epoch) throws IOException {
+    List<ClusterLogRestorer> finish(ArchivedOffsets offsets, long epoch) throws IOException {
         write(1);
         if (isBroken()) {
             throw new Restore.LossException(loss() + " Add --accept-loss to restore all the rest.");
         }
-        List<LogCopy> all = List.copyOf(logs.values());
+        List<ClusterLogRestorer> all = List.copyOf(logs.values());
         Parallel.forEach(all, PARTITIONS_AT_ONCE, log -> {
             log.finish(offsets, epoch);
             log.close();
@@ -267,9 +270,9 @@ final class ClusterTransfer implements Transfer, ObjectSearch.Receiver {
         Map<Tombstone, byte[]> unwanted = Objects.requireNonNull(others);
         Parallel.forEach(List.copyOf(unwanted.keySet()), PARTITIONS_AT_ONCE, cluster::delete);
         unwanted.clear();
-        Map<Boolean, List<LogCopy>> current =
-                logs.values().stream().collect(Collectors.partitioningBy(LogCopy::isCurrent));
-        List<LogCopy> due = Objects.requireNonNull(current.get(false));
+        Map<Boolean, List<ClusterLogRestorer>> current =
+                logs.values().stream().collect(Collectors.partitioningBy(ClusterLogRestorer::isCurrent));
+        List<ClusterLogRestorer> due = Objects.requireNonNull(current.get(false));
         Parallel.forEach(
                 Objects.requireNonNull(current.get(true)),
                 PARTITIONS_AT_ONCE,
@@ -281,19 +284,19 @@ final class ClusterTransfer implements Transfer, ObjectSearch.Receiver {
                             .filter(log -> lossAccepted || !log.sources().isBroken())
                             .toList(),
                     unsavedMaxBytes);
-            due = due.stream().filter(LogCopy::hasDiverged).toList();
+            due = due.stream().filter(ClusterLogRestorer::hasDiverged).toList();
             beginAgain(due);
         }
     }
 
     /** A partition's frames are in the mixed objects in their order, and its packs have those between them. */
-    private void round(List<LogCopy> due, long unsavedMaxBytes) throws IOException {
+    private void round(List<ClusterLogRestorer> due, long unsavedMaxBytes) throws IOException {
         Parallel.forEach(due, PARTITIONS_AT_ONCE, log -> log.open(catalog));
-        Set<LogCopy> open = new HashSet<>(due);
+        Set<ClusterLogRestorer> open = new HashSet<>(due);
         ReadAhead.forEach(store, mixedOf(due), threads, pieces -> {
-            Map<LogCopy, List<Piece>> byLog = new LinkedHashMap<>();
+            Map<ClusterLogRestorer, List<Piece>> byLog = new LinkedHashMap<>();
             for (Piece piece : pieces) {
-                LogCopy log = copyOf(piece);
+                ClusterLogRestorer log = copyOf(piece);
                 if (open.contains(log)) {
                     byLog.computeIfAbsent(log, unused -> new ArrayList<>()).add(piece);
                 }
@@ -301,7 +304,7 @@ final class ClusterTransfer implements Transfer, ObjectSearch.Receiver {
             int ahead = ahead(byLog.keySet());
             Parallel.forEach(List.copyOf(byLog.entrySet()), threads, some -> {
                 for (Piece piece : some.getValue()) {
-                    writePacks(some.getKey(), new Place(piece.segment(), piece.position()), ahead);
+                    writePacks(some.getKey(), new SegmentPosition(piece.segment(), piece.position()), ahead);
                     advanced(some.getKey().take(piece));
                 }
             });
@@ -311,7 +314,7 @@ final class ClusterTransfer implements Transfer, ObjectSearch.Receiver {
         Parallel.forEach(due, PARTITIONS_AT_ONCE, log -> log.settle(commit, unsavedMaxBytes));
     }
 
-    private List<DataObject> mixedOf(List<LogCopy> due) {
+    private List<DataObject> mixedOf(List<ClusterLogRestorer> due) {
         Map<DataObject, Integer> order = new HashMap<>();
         manifests.forEach(manifest -> manifest.mixed().forEach(object -> order.putIfAbsent(object, order.size())));
         return due.stream()
@@ -323,24 +326,27 @@ final class ClusterTransfer implements Transfer, ObjectSearch.Receiver {
     }
 
     /** The partitions that have packs share the memory for reading ahead. */
-    private int ahead(Collection<LogCopy> some) {
+    private int ahead(Collection<ClusterLogRestorer> some) {
         long withPacks = some.stream()
                 .filter(log -> log.sources().hasPacksBefore(AFTER_ALL))
                 .count();
         return Math.clamp(threads / Math.max(1, withPacks), 1, threads);
     }
 
-    private void writePacks(LogCopy log, Place limit, int ahead) throws IOException {
-        List<Sources.Turn> turns = log.hasDiverged() ? List.of() : log.sources().takePacksBefore(limit);
-        Iterator<Sources.Turn> turn = turns.iterator();
-        ReadAhead.forEach(store, turns.stream().map(Sources.Turn::pack).toList(), ahead, pieces -> {
-            Place until = turn.next().until();
-            for (Piece piece : pieces) {
-                if (log.equals(copyOf(piece)) && new Place(piece.segment(), piece.position()).isBefore(until)) {
-                    advanced(log.take(piece));
-                }
-            }
-        });
+    private void writePacks(ClusterLogRestorer log, SegmentPosition limit, int ahead) throws IOException {
+        List<FrameLocations.PackRange> ranges =
+                log.hasDiverged() ? List.of() : log.sources().takePacksBefore(limit);
+        Iterator<FrameLocations.PackRange> range = ranges.iterator();
+        ReadAhead.forEach(
+                store, ranges.stream().map(FrameLocations.PackRange::pack).toList(), ahead, pieces -> {
+                    SegmentPosition until = range.next().until();
+                    for (Piece piece : pieces) {
+                        if (log.equals(copyOf(piece))
+                                && new SegmentPosition(piece.segment(), piece.position()).isBefore(until)) {
+                            advanced(log.take(piece));
+                        }
+                    }
+                });
     }
 
     private synchronized void advanced(long bytes) {
@@ -350,7 +356,7 @@ final class ClusterTransfer implements Transfer, ObjectSearch.Receiver {
     @Override
     public void close() {
         try {
-            Parallel.forEach(List.copyOf(logs.values()), PARTITIONS_AT_ONCE, LogCopy::close);
+            Parallel.forEach(List.copyOf(logs.values()), PARTITIONS_AT_ONCE, ClusterLogRestorer::close);
         } catch (IOException impossible) {
             throw new UncheckedIOException(impossible);
         }

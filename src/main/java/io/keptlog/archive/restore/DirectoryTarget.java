@@ -29,7 +29,7 @@ final class DirectoryTarget implements Target {
     private final InstantSource clock;
     private final ThreadFactory threads;
     private final RestoreDirectory directory;
-    private final Download download;
+    private final DirectoryTransfer transfer;
 
     /** @param threads for the store, when it is opened at the end */
     DirectoryTarget(
@@ -45,7 +45,7 @@ final class DirectoryTarget implements Target {
         this.clock = clock;
         this.threads = threads;
         this.directory = RestoreDirectory.open(files, dataDir);
-        this.download = new Download(store, files, directory.work(), progress);
+        this.transfer = new DirectoryTransfer(store, files, directory.work(), progress);
     }
 
     static ThreadFactory defaultThreads() {
@@ -63,18 +63,18 @@ final class DirectoryTarget implements Target {
     }
 
     @Override
-    public @Nullable RestoreReport finish(Predicate<Plan> isOwn) throws IOException {
+    public @Nullable RestoreReport finish(Predicate<RestorePlan> isOwn) throws IOException {
         return directory.finish();
     }
 
     @Override
-    public @Nullable Plan plan() throws IOException {
+    public @Nullable RestorePlan plan() throws IOException {
         return directory.plan();
     }
 
     @Override
-    public Follower follower(ArchiveMarker marker) throws IOException {
-        return new Follower(store, marker, directory.followed(), 0);
+    public CommitFollower follower(ArchiveMarker marker) throws IOException {
+        return new CommitFollower(store, marker, directory.followed(), 0);
     }
 
     @Override
@@ -94,7 +94,7 @@ final class DirectoryTarget implements Target {
     }
 
     @Override
-    public void begin(Plan plan) throws IOException {
+    public void begin(RestorePlan plan) throws IOException {
         directory.begin(plan);
     }
 
@@ -130,16 +130,16 @@ final class DirectoryTarget implements Target {
 
     @Override
     public Transfer transfer() {
-        return download;
+        return transfer;
     }
 
     @Override
     public Built build(Manifest manifest, CatalogState catalog, long epoch, RecoveryReport report) throws IOException {
         List<PartitionRef> broken =
-                download.broken().stream().map(log -> log.log().ref()).toList();
-        download.finish(ChronoUnit.MICROS.between(Instant.EPOCH, clock.instant()));
-        download.close();
-        return new FirstStart(files, clock, threads).run(directory, manifest, catalog, epoch, broken, report);
+                transfer.broken().stream().map(log -> log.log().ref()).toList();
+        transfer.finish(ChronoUnit.MICROS.between(Instant.EPOCH, clock.instant()));
+        transfer.close();
+        return new DataDirectoryBuilder(files, clock, threads).run(directory, manifest, catalog, epoch, broken, report);
     }
 
     @Override
@@ -149,7 +149,7 @@ final class DirectoryTarget implements Target {
 
     @Override
     public void close() throws IOException {
-        download.close();
+        transfer.close();
         directory.close();
     }
 }

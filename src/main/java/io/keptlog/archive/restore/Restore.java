@@ -70,8 +70,8 @@ public final class Restore {
     }
 
     /** A cluster cannot take something that the archive has. The message lists it. */
-    public static final class MisfitException extends IOException {
-        MisfitException(String reason) {
+    public static final class IncompatibleArchiveException extends IOException {
+        IncompatibleArchiveException(String reason) {
             super(reason);
         }
     }
@@ -87,7 +87,7 @@ public final class Restore {
         Target open() throws IOException;
     }
 
-    private record Chosen(Plan plan, Commits.State state) {}
+    private record Chosen(RestorePlan plan, Commits.State state) {}
 
     /** Into the request's directory. */
     public Restore(ObjectStore store, FileLayer files, InstantSource clock, RestoreRequest request, Listener listener) {
@@ -154,13 +154,13 @@ public final class Restore {
         }
     }
 
-    private Predicate<Plan> isOwn(ArchiveMarker marker) {
+    private Predicate<RestorePlan> isOwn(ArchiveMarker marker) {
         return plan -> plan.archive().equals(marker.id()) && plan.choice().equals(request.choice());
     }
 
     /** @return null when there is nothing to continue */
     private @Nullable Chosen resume(Target target, ArchiveMarker marker) throws IOException {
-        Plan plan = target.plan();
+        RestorePlan plan = target.plan();
         if (plan == null) {
             return null;
         }
@@ -186,7 +186,7 @@ public final class Restore {
     }
 
     /** Whether the archive still ends with the take-over that was made for this plan. No two take-overs have the same epoch. */
-    private boolean ownsArchive(Target target, ArchiveMarker marker, Plan plan) throws IOException {
+    private boolean ownsArchive(Target target, ArchiveMarker marker, RestorePlan plan) throws IOException {
         LineageFile.Content own = target.lineage(marker);
         if (own == null) {
             return false;
@@ -199,7 +199,7 @@ public final class Restore {
     }
 
     private Chosen choose(Target target, ArchiveMarker marker) throws IOException {
-        Follower follower = target.follower(marker);
+        CommitFollower follower = target.follower(marker);
         Commits.Span span = request.wantsNewest() ? follower.span() : commits.span();
         String lostCommits = follower.lostCommits(span);
         if (lostCommits != null && !request.acceptLoss()) {
@@ -223,18 +223,18 @@ public final class Restore {
         if (lostCommits != null) {
             missing.add(lostCommits);
         }
-        Jump jump = Jump.from(state, commits, span, clock.instant());
+        EpochBump jump = EpochBump.from(state, commits, span, clock.instant());
         if (takeOver != null) {
             target.keepLineage(marker, takeOver.begin(jump.recordedIn(state.manifest())));
         }
         boolean safeFence = takeOver == null || takeOver.isSafe();
-        var plan = new Plan(
+        var plan = new RestorePlan(
                 marker.id(), request.choice(), state.header().number(), state.hash(), safeFence, jump, missing);
         target.begin(plan);
         return new Chosen(plan, state);
     }
 
-    private Commits.State choose(Follower follower, Commits.Span span, List<String> missing) throws IOException {
+    private Commits.State choose(CommitFollower follower, Commits.Span span, List<String> missing) throws IOException {
         if (span.newest() == 0) {
             throw new IOException("The archive has no commit yet: no first upload has been completed.");
         }
@@ -325,7 +325,7 @@ public final class Restore {
                 manifest.catalogState(), request.only(), chosen.plan.jump().ids());
         List<ArchivedLog> logs = wanted(manifest, catalog);
         Transfer transfer = target.transfer();
-        transfer.aimAt(logs, chosen.state);
+        transfer.setTargetCommit(logs, chosen.state);
         boolean outdated = fetch(transfer, chosen.state);
         if (outdated && mayBeginAgain && request.wantsNewest() && !request.takeOver()) {
             transfer.close();
@@ -380,7 +380,7 @@ public final class Restore {
     private boolean fetch(Transfer transfer, Commits.State state) throws IOException {
         transfer.fetch(state.manifest());
         if (request.acceptLoss()) {
-            transfer.dropUnproven(state.manifest());
+            transfer.dropUntrusted(state.manifest());
         }
         if (!transfer.isBroken()) {
             return false;
@@ -391,7 +391,7 @@ public final class Restore {
             return false;
         }
         // An heir of an earlier moment has written other frames in the same places.
-        if (Download.history(newest.header()).equals(Download.history(state.header()))) {
+        if (DirectoryTransfer.history(newest.header()).equals(DirectoryTransfer.history(state.header()))) {
             transfer.fetch(newest.manifest());
         }
         return transfer.isBroken() && newest.manifest().objects().noneMatch(object -> transfer.hasFailed(object.key()));

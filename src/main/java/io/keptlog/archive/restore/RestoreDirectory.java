@@ -99,8 +99,8 @@ final class RestoreDirectory implements Closeable {
     }
 
     @Nullable
-    Plan plan() throws IOException {
-        return note("plan", Plan.class);
+    RestorePlan plan() throws IOException {
+        return note("plan", RestorePlan.class);
     }
 
     /** Removes the work of an earlier plan, except what any other can use: the partitions, and the state that a standby has reached. */
@@ -115,7 +115,7 @@ final class RestoreDirectory implements Closeable {
         files.syncDirectory(work);
     }
 
-    void begin(Plan plan) throws IOException {
+    void begin(RestorePlan plan) throws IOException {
         DurableFiles.replace(
                 files,
                 work.resolve("plan"),
@@ -123,7 +123,7 @@ final class RestoreDirectory implements Closeable {
     }
 
     void beginStandby(String archive) throws IOException {
-        Plan plan = plan();
+        RestorePlan plan = plan();
         if (files.exists(work.resolve("done"))) {
             throw new IOException(root + " has a restore that is nearly finished. Repeat that command.");
         }
@@ -132,7 +132,7 @@ final class RestoreDirectory implements Closeable {
                     root + " has a standby or an unfinished restore of another archive. Use an empty directory.");
         }
         clear();
-        begin(Plan.ofStandby(archive));
+        begin(RestorePlan.ofStandby(archive));
     }
 
     /** Saves a state as its number, its hash, and a commit with the full manifest. So the next process need not read the commits before it. */

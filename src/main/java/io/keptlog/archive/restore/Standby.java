@@ -61,7 +61,7 @@ public final class Standby implements Closeable {
 
     private final ArchiveMarker marker;
     private final Target target;
-    private final Follower follower;
+    private final CommitFollower follower;
     private final long unsavedMaxBytes;
     private final LongSupplier nanos;
     private final AtomicLong behindBytes = new AtomicLong();
@@ -148,7 +148,7 @@ public final class Standby implements Closeable {
                 // A message that is too large holds up only its partition.
                 target.requireRoom(logs, state, state.manifest().catalogState(), true);
             }
-            transfer.aimAt(logs, state);
+            transfer.setTargetCommit(logs, state);
             transfer.fetch(state.manifest());
             transfer.save(unsavedMaxBytes);
         } catch (IOException e) {

@@ -43,13 +43,13 @@ interface Target extends Closeable {
      * @param isOwn whether a plan is that of the present request
      */
     @Nullable
-    RestoreReport finish(Predicate<Plan> isOwn) throws IOException;
+    RestoreReport finish(Predicate<RestorePlan> isOwn) throws IOException;
 
     @Nullable
-    Plan plan() throws IOException;
+    RestorePlan plan() throws IOException;
 
     /** It knows how far a standby has got. */
-    Follower follower(ArchiveMarker marker) throws IOException;
+    CommitFollower follower(ArchiveMarker marker) throws IOException;
 
     /** Fails if the moment does not fit. Changes nothing. */
     void requireRoom(List<ArchivedLog> logs, Commits.State state, CatalogState catalog, boolean acceptLoss)
@@ -58,7 +58,7 @@ interface Target extends Closeable {
     /** Removes the work of an earlier plan, except the messages. */
     void clear(ArchiveMarker marker) throws IOException;
 
-    void begin(Plan plan) throws IOException;
+    void begin(RestorePlan plan) throws IOException;
 
     /** Prepares to carry out the same plan again. */
     void resume() throws IOException;

@@ -10,13 +10,13 @@ import java.util.List;
 /** Brings the partitions of a {@link Target} to a commit, and then to later ones. For one thread. After an exception, close it; the next aim begins anew. */
 interface Transfer extends AutoCloseable {
     /** All other partitions will be deleted. */
-    void aimAt(List<ArchivedLog> logs, Commits.State commit) throws IOException;
+    void setTargetCommit(List<ArchivedLog> logs, Commits.State commit) throws IOException;
 
     /** @param manifest that of the commit, or a later one of its lineage: frames do not move, so its objects serve as well */
     void fetch(Manifest manifest) throws IOException;
 
     /** Call before a loss is accepted: frames of another history must not fill its gaps. */
-    void dropUnproven(Manifest manifest) throws IOException;
+    void dropUntrusted(Manifest manifest) throws IOException;
 
     /** Whether a partition would lack messages of the commit. */
     boolean isBroken();

@@ -172,7 +172,7 @@ public final class RestoreCommand implements Callable<Integer> {
                     ? new Restore(store, FileLayer.system(), InstantSource.system(), request, listener(progress))
                     : new Restore(store, writer, InstantSource.system(), request, listener(progress));
             report = restore.run();
-        } catch (Restore.LossException | Restore.MisfitException e) {
+        } catch (Restore.LossException | Restore.IncompatibleArchiveException e) {
             throw new Impossible(String.valueOf(e.getMessage()));
         }
         output.print(report, text(report));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ledgers;
 
-import io.keptlog.cluster.ledgers.StoredFrame.Place;
+import io.keptlog.cluster.ledgers.StoredFrame.EntryPosition;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.util.ReferenceCounted;
@@ -41,20 +41,20 @@ public final class BookieCopies {
     public record Entry(byte[] bytes, long lastConfirmed, long ledgerLength) {}
 
     /** Fails with a BKException if the bookie does not return a good copy. */
-    public CompletableFuture<Entry> read(String bookie, Place place) {
+    public CompletableFuture<Entry> read(String bookie, EntryPosition position) {
         var read = new CompletableFuture<Entry>();
         context.getBookieClient()
                 .readEntry(
                         BookieId.parse(bookie),
-                        place.ledgerId(),
-                        place.entryId(),
+                        position.ledgerId(),
+                        position.entryId(),
                         (code, ledger, entry, buffer, ignored) -> {
                             if (code != BKException.Code.OK || buffer == null) {
                                 read.completeExceptionally(BKException.create(code));
                                 return;
                             }
                             try {
-                                read.complete(entry(place, buffer));
+                                read.complete(entry(position, buffer));
                             } catch (BKException.BKDigestMatchException e) {
                                 read.completeExceptionally(e);
                             }
@@ -64,14 +64,14 @@ public final class BookieCopies {
         return read;
     }
 
-    private Entry entry(Place place, ByteBuf buffer) throws BKException.BKDigestMatchException {
+    private Entry entry(EntryPosition position, ByteBuf buffer) throws BKException.BKDigestMatchException {
         int at = buffer.readerIndex();
         if (buffer.readableBytes() < DigestManager.METADATA_LENGTH) {
             throw new BKException.BKDigestMatchException();
         }
         long lastConfirmed = buffer.getLong(at + LAST_CONFIRMED_AT);
         long length = buffer.getLong(at + LENGTH_AT);
-        ByteBuf data = digest(place.ledgerId()).verifyDigestAndReturnData(place.entryId(), buffer);
+        ByteBuf data = digest(position.ledgerId()).verifyDigestAndReturnData(position.entryId(), buffer);
         var bytes = new byte[data.readableBytes()];
         data.readBytes(bytes);
         return new Entry(bytes, lastConfirmed, length);
@@ -91,11 +91,11 @@ public final class BookieCopies {
      *
      * @return completes when the copy is durable; fails with a BKException
      */
-    public CompletableFuture<Void> write(String bookie, Place place, Entry entry) {
+    public CompletableFuture<Void> write(String bookie, EntryPosition position, Entry entry) {
         var written = new CompletableFuture<Void>();
-        ReferenceCounted packaged = digest(place.ledgerId())
+        ReferenceCounted packaged = digest(position.ledgerId())
                 .computeDigestAndPackageForSending(
-                        place.entryId(),
+                        position.entryId(),
                         entry.lastConfirmed(),
                         entry.ledgerLength(),
                         Unpooled.wrappedBuffer(entry.bytes()),
@@ -105,9 +105,9 @@ public final class BookieCopies {
             context.getBookieClient()
                     .addEntry(
                             BookieId.parse(bookie),
-                            place.ledgerId(),
+                            position.ledgerId(),
                             key,
-                            place.entryId(),
+                            position.entryId(),
                             packaged,
                             (code, ledger, number, address, ignored) -> LedgerClient.answer(written, code, null),
                             null,

@@ -3,7 +3,7 @@ package io.keptlog.cluster.ledgers;
 
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
-import io.keptlog.cluster.ledgers.StoredFrame.Place;
+import io.keptlog.cluster.ledgers.StoredFrame.EntryPosition;
 import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
 import io.keptlog.domain.Deadline;
@@ -47,7 +47,7 @@ final class EntryReader implements AutoCloseable {
     private volatile int largestFrame = SMALL_FRAME_BYTES;
 
     /** Small frames that were read ahead, until they are asked for. */
-    private final Map<Place, StoredFrame> readAhead = new ConcurrentHashMap<>();
+    private final Map<EntryPosition, StoredFrame> readAhead = new ConcurrentHashMap<>();
 
     private volatile boolean closed;
 
@@ -78,14 +78,14 @@ final class EntryReader implements AutoCloseable {
     private record Measured(StoredFrame frame, long ledgerBytes) {}
 
     /** Reads a confirmed entry before it is needed. A failure is left to the read that needs it. */
-    void readAhead(Place place, Deadline deadline) {
+    void readAhead(EntryPosition position, Deadline deadline) {
         try {
-            StoredFrame frame = one(place.ledgerId(), place.entryId(), deadline);
+            StoredFrame frame = one(position.ledgerId(), position.entryId(), deadline);
             if (frame.lengthBytes() <= SMALL_FRAME_BYTES) {
-                readAhead.put(place, frame);
+                readAhead.put(position, frame);
             }
         } catch (KeptlogException e) {
-            LOG.debug("{} was not read ahead: {}", place, e.reason());
+            LOG.debug("{} was not read ahead: {}", position, e.reason());
         } finally {
             if (closed) {
                 close();
@@ -94,7 +94,7 @@ final class EntryReader implements AutoCloseable {
     }
 
     StoredFrame one(long ledgerId, long entryId, Deadline deadline) {
-        StoredFrame early = readAhead.remove(new Place(ledgerId, entryId));
+        StoredFrame early = readAhead.remove(new EntryPosition(ledgerId, entryId));
         if (early != null) {
             return early;
         }
@@ -146,7 +146,7 @@ final class EntryReader implements AutoCloseable {
             try (LedgerEntries entries = deadline.get(handle.readUnconfirmedAsync(first, last))) {
                 for (LedgerEntry entry : entries) {
                     var frame = StoredFrame.parse(
-                            entry.getEntryBytes(), new Place(ledgerId, entry.getEntryId()), incarnation);
+                            entry.getEntryBytes(), new EntryPosition(ledgerId, entry.getEntryId()), incarnation);
                     largestFrame = Math.max(largestFrame, frame.lengthBytes());
                     frames.add(new Measured(frame, entry.getLength()));
                 }
@@ -184,9 +184,9 @@ final class EntryReader implements AutoCloseable {
         }
         var copies = new BookieCopies(client);
         for (long entryId = first; entryId <= last; entryId++) {
-            var place = new Place(ledgerId, entryId);
+            var position = new EntryPosition(ledgerId, entryId);
             var asked = new LinkedHashMap<String, CompletableFuture<?>>();
-            ledger.bookiesOf(entryId).forEach(bookie -> asked.put(bookie, copies.read(bookie, place)));
+            ledger.bookiesOf(entryId).forEach(bookie -> asked.put(bookie, copies.read(bookie, position)));
             String entry = "Entry " + entryId + " of ledger " + ledgerId;
             if (!ClusterErrors.await(anySucceeds(asked.values()), deadline, entry + " cannot be read")) {
                 List<String> silent = asked.entrySet().stream()

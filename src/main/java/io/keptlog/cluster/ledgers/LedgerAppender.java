@@ -2,7 +2,7 @@
 package io.keptlog.cluster.ledgers;
 
 import io.keptlog.cluster.ledgers.PendingAppend.Answer;
-import io.keptlog.cluster.ledgers.StoredFrame.Place;
+import io.keptlog.cluster.ledgers.StoredFrame.EntryPosition;
 import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
@@ -89,7 +89,7 @@ final class LedgerAppender implements AddEntryCallback {
     private int generation;
 
     /** Exists only while a frame is in flight, whose answer submits or refuses it. */
-    private @Nullable SharedFrame shared;
+    private @Nullable CoalescedFrame shared;
 
     private volatile State state = State.OPEN;
     private long drainingSinceNanos;
@@ -200,7 +200,7 @@ final class LedgerAppender implements AddEntryCallback {
             MessageBatch batch,
             @Nullable KeptlogException refusal,
             Deadline deadline,
-            Function<@Nullable Place, SyncTarget> log,
+            Function<@Nullable EntryPosition, SyncTarget> log,
             Consumer<StoredFrame> stored) {
         MessageBatch wanted = batch;
         while (true) {
@@ -217,7 +217,7 @@ final class LedgerAppender implements AddEntryCallback {
                     }
                 }
                 long baseOffset = frame.baseOffset() + submission.messagesBefore();
-                return new Appended(baseOffset, baseOffset + wanted.count(), epoch, false, log.apply(frame.place()));
+                return new Appended(baseOffset, baseOffset + wanted.count(), epoch, false, log.apply(frame.position()));
             }
             if (old.isDuplicate()) {
                 return new Appended(old.baseOffset(), old.endOffset(), old.epoch(), true, log.apply(null));
@@ -270,7 +270,7 @@ final class LedgerAppender implements AddEntryCallback {
     private Submission submit(MessageBatch batch, @Nullable KeptlogException refusal, Deadline deadline) {
         MessageBatch framed = framed(batch);
         // A small batch may share a frame, so it is compressed later, under the lock.
-        FrameBody early = SharedFrame.accepts(batch) ? null : FrameBody.of(framed);
+        FrameBody early = CoalescedFrame.accepts(batch) ? null : FrameBody.of(framed);
         int length = (early == null ? framed.bytes() : early.bytes()).length;
         budget.reserve(length);
         boolean accepted = false;
@@ -278,9 +278,9 @@ final class LedgerAppender implements AddEntryCallback {
         try {
             while (true) {
                 awaitOpen(deadline);
-                if (refusal == null && inFlight >= BUSY_FRAMES && SharedFrame.accepts(batch)) {
+                if (refusal == null && inFlight >= BUSY_FRAMES && CoalescedFrame.accepts(batch)) {
                     accepted = true;
-                    SharedFrame frame = sharedWithRoomFor(length);
+                    CoalescedFrame frame = sharedWithRoomFor(length);
                     return new Submission(frame.answer, frame.add(framed), null);
                 }
                 // Batches are stored in the order in which they came.
@@ -329,11 +329,11 @@ final class LedgerAppender implements AddEntryCallback {
         return ChronoUnit.MICROS.between(Instant.EPOCH, clock.instant());
     }
 
-    private SharedFrame sharedWithRoomFor(int bytes) {
-        SharedFrame frame = shared;
+    private CoalescedFrame sharedWithRoomFor(int bytes) {
+        CoalescedFrame frame = shared;
         if (frame == null || !frame.hasRoomFor(bytes)) {
             sendShared();
-            frame = new SharedFrame();
+            frame = new CoalescedFrame();
             shared = frame;
         }
         return frame;
@@ -341,7 +341,7 @@ final class LedgerAppender implements AddEntryCallback {
 
     /** Submits the shared frame if there is one, or tells its writers that nothing was stored. */
     private void sendShared() {
-        SharedFrame frame = shared;
+        CoalescedFrame frame = shared;
         if (frame == null) {
             return;
         }
@@ -459,8 +459,8 @@ final class LedgerAppender implements AddEntryCallback {
     @Override
     public void addComplete(Position position, ByteBuf ignored, Object context) {
         var append = (PendingAppend) context;
-        var frame =
-                new StoredFrame(append.bytes, append.header, new Place(position.getLedgerId(), position.getEntryId()));
+        var frame = new StoredFrame(
+                append.bytes, append.header, new EntryPosition(position.getLedgerId(), position.getEntryId()));
         lock.lock();
         try {
             if (frame.baseOffset() == confirmed.endOffset()) {

@@ -4,7 +4,7 @@ package io.keptlog.cluster.ledgers;
 import io.keptlog.cluster.bookies.BookieMonitor;
 import io.keptlog.cluster.bookies.Bookies;
 import io.keptlog.cluster.ledgers.LedgerReader.LedgerFacts;
-import io.keptlog.cluster.ledgers.StoredFrame.Place;
+import io.keptlog.cluster.ledgers.StoredFrame.EntryPosition;
 import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
 import io.keptlog.domain.Deadline;
@@ -95,7 +95,11 @@ public final class LedgerLog extends OwnedLog {
             producers.requireSnapshot(appender);
         }
         return appender.append(
-                batch, refusal, deadline, place -> place == null ? this : new ConfirmedAppend(place), frame -> {
+                batch,
+                refusal,
+                deadline,
+                position -> position == null ? this : new ConfirmedAppend(position),
+                frame -> {
                     roller.stored(frame);
                     producers.passed(frame);
                 });
@@ -116,15 +120,15 @@ public final class LedgerLog extends OwnedLog {
 
     /** Remembers where a batch is. To find it by its offset may take many reads from the bookies. */
     private final class ConfirmedAppend implements LedgerSyncTarget {
-        private final Place place;
+        private final EntryPosition position;
 
-        ConfirmedAppend(Place place) {
-            this.place = place;
+        ConfirmedAppend(EntryPosition position) {
+            this.position = position;
         }
 
         @Override
         public Evidence awaitReplicated(long end, Deadline deadline) {
-            return evidence(end, () -> place, deadline);
+            return evidence(end, () -> position, deadline);
         }
 
         @Override
@@ -143,27 +147,27 @@ public final class LedgerLog extends OwnedLog {
         return evidence(end, () -> reader.find(end - 1, deadline), deadline);
     }
 
-    private Evidence evidence(long end, Supplier<Place> place, Deadline deadline) {
+    private Evidence evidence(long end, Supplier<EntryPosition> position, Deadline deadline) {
         try {
-            return end <= firstOffset() ? Evidence.ON_STABLE_STORAGE : evidence(place.get(), deadline);
+            return end <= firstOffset() ? Evidence.ON_STABLE_STORAGE : evidence(position.get(), deadline);
         } catch (RuntimeException e) {
             throw ClusterErrors.afterAppend(e);
         }
     }
 
-    private Evidence evidence(Place place, Deadline deadline) {
+    private Evidence evidence(EntryPosition position, Deadline deadline) {
         LedgerHandle open = ledger.getCurrentLedger();
-        boolean isOpen = open != null && open.getId() == place.ledgerId();
+        boolean isOpen = open != null && open.getId() == position.ledgerId();
         List<String> bookies = isOpen
-                ? Bookies.names(open.getLedgerMetadata().getEnsembleAt(place.entryId()))
-                : client.ledgers(List.of(place.ledgerId()), entries(), deadline)
+                ? Bookies.names(open.getLedgerMetadata().getEnsembleAt(position.entryId()))
+                : client.ledgers(List.of(position.ledgerId()), entries(), deadline)
                         .getFirst()
-                        .bookiesOf(place.entryId());
+                        .bookiesOf(position.entryId());
         int copies = isOpen
                 ? open.getLedgerMetadata().getAckQuorumSize()
-                : client.policy(place.ledgerId(), deadline).ackQuorum();
+                : client.policy(position.ledgerId(), deadline).ackQuorum();
         Durability reached = bookieMonitor.allSynced(bookies) ? Durability.PERSISTED : Durability.REPLICATED;
-        return new Evidence(reached, Evidence.StoredIn.ACK_QUORUM, copies, place.ledgerId(), place.entryId());
+        return new Evidence(reached, Evidence.StoredIn.ACK_QUORUM, copies, position.ledgerId(), position.entryId());
     }
 
     @Override
@@ -243,11 +247,11 @@ public final class LedgerLog extends OwnedLog {
         long newFirst = Math.max(deleted.getLast().endOffset(), firstOffset());
         producers.requireSnapshotUpTo(newFirst, appender);
         var deadline = Deadline.inMillis(Limits.LEDGER_OPEN_MAX_MILLIS);
-        Place last = reader.find(newFirst - 1, deadline);
+        EntryPosition last = reader.find(newFirst - 1, deadline);
         // Moved first, so that readers are told of a gap and not of damage.
         trimmed(newFirst, reason);
         try {
-            var tail = new TrimmedTail(appender.confirmedChain(), newFirst, reason);
+            var tail = new TrimCheckpoint(appender.confirmedChain(), newFirst, reason);
             ManagedLedgers.trim(ledger, last, tail.properties(), deadline);
         } catch (ExecutionException | TimeoutException e) {
             throw ClusterErrors.unavailable("The oldest ledgers cannot be deleted", e);
@@ -257,7 +261,7 @@ public final class LedgerLog extends OwnedLog {
     }
 
     /** Whether the log can take no more appends until it is opened again. */
-    public boolean lost() {
+    public boolean isFenced() {
         return appender.state() == LedgerAppender.State.FENCED;
     }
 
@@ -290,7 +294,7 @@ public final class LedgerLog extends OwnedLog {
     }
 
     private void recordNewestLedger() {
-        Place last = reader.lastConfirmed();
+        EntryPosition last = reader.lastConfirmed();
         if (last.entryId() >= 0 && last.ledgerId() > newestRecordedLedger) {
             recordLedger.accept(last.ledgerId());
             newestRecordedLedger = last.ledgerId();

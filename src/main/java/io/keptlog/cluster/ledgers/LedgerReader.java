@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ledgers;
 
-import io.keptlog.cluster.ledgers.StoredFrame.Place;
+import io.keptlog.cluster.ledgers.StoredFrame.EntryPosition;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
@@ -42,7 +42,7 @@ final class LedgerReader implements AutoCloseable {
     private final FrameChain openedAt;
     private final EntryReader reader;
     private final OffsetLocator locator;
-    private final RecentFrames recent;
+    private final TailCache recent;
     private final SharedBytes.Share unread;
     private final InflatedBlocks inflated;
     private final Map<Long, End> ends = new ConcurrentHashMap<>();
@@ -52,7 +52,7 @@ final class LedgerReader implements AutoCloseable {
     private volatile long oldestLedger;
 
     /** The last confirmed entry and the end of its frame. */
-    private record Tail(Place place, long endOffset, long savedTotal) {}
+    private record Tail(EntryPosition position, long endOffset, long savedTotal) {}
 
     /**
      * Reads the last entry to find the end of the log.
@@ -70,17 +70,17 @@ final class LedgerReader implements AutoCloseable {
         this.entries = entries;
         this.reader = reader;
         this.locator = new OffsetLocator(reader, memory.recent());
-        this.recent = new RecentFrames(memory.recent());
+        this.recent = new TailCache(memory.recent());
         this.unread = memory.unread().share();
         this.inflated = memory.inflated();
         Map.Entry<Long, Long> last = entries.get().lastEntry();
         if (last == null) {
             openedAt = endIfEmpty;
-            tail = new Tail(Place.NONE, openedAt.endOffset(), 0);
+            tail = new Tail(EntryPosition.NONE, openedAt.endOffset(), 0);
         } else {
             StoredFrame frame = reader.one(last.getKey(), last.getValue() - 1, deadline);
             openedAt = frame.chain();
-            tail = new Tail(frame.place(), openedAt.endOffset(), frame.savedTotal());
+            tail = new Tail(frame.position(), openedAt.endOffset(), frame.savedTotal());
         }
         recent.open();
     }
@@ -98,7 +98,7 @@ final class LedgerReader implements AutoCloseable {
     void confirmed(StoredFrame frame) {
         recent.add(frame);
         locator.seen(frame);
-        tail = new Tail(frame.place(), frame.endOffset(), frame.savedTotal());
+        tail = new Tail(frame.position(), frame.endOffset(), frame.savedTotal());
     }
 
     /** {@link StoredFrame#savedTotal} of the last confirmed entry. */
@@ -121,8 +121,8 @@ final class LedgerReader implements AutoCloseable {
     }
 
     /** The last confirmed entry. */
-    Place lastConfirmed() {
-        return tail.place();
+    EntryPosition lastConfirmed() {
+        return tail.position();
     }
 
     /** Ledger → number of confirmed entries, oldest first, without empty ledgers. */
@@ -131,13 +131,13 @@ final class LedgerReader implements AutoCloseable {
     }
 
     /** Where the frame is that holds an offset. */
-    Place find(long offset, Deadline deadline) {
+    EntryPosition find(long offset, Deadline deadline) {
         Tail last = tail;
         if (offset == last.endOffset() - 1) {
-            return last.place();
+            return last.position();
         }
         StoredFrame near = recent.find(offset);
-        return near != null ? near.place() : locator.atOrBefore(offset, entries(), deadline);
+        return near != null ? near.position() : locator.atOrBefore(offset, entries(), deadline);
     }
 
     /**
@@ -268,12 +268,12 @@ final class LedgerReader implements AutoCloseable {
         if (ledgers.isEmpty()) {
             throw damaged(fromOffset, endOffset);
         }
-        Place place = locator.atOrBefore(fromOffset, ledgers, deadline);
+        EntryPosition position = locator.atOrBefore(fromOffset, ledgers, deadline);
         long next = fromOffset;
-        long first = place.entryId();
+        long first = position.entryId();
         long step = 1;
         for (Map.Entry<Long, Long> ledger :
-                ledgers.tailMap(place.ledgerId(), true).entrySet()) {
+                ledgers.tailMap(position.ledgerId(), true).entrySet()) {
             while (first < ledger.getValue()) {
                 long last = Math.min(ledger.getValue(), first + step) - 1;
                 List<StoredFrame> frames = reader.range(ledger.getKey(), first, last, deadline);
@@ -314,8 +314,8 @@ final class LedgerReader implements AutoCloseable {
             return visibleEnd;
         }
         Deadline deadline = deadline();
-        Place place = locator.beforeTime(micros, ledgers, deadline);
-        StoredFrame frame = reader.one(place.ledgerId(), place.entryId(), deadline);
+        EntryPosition position = locator.beforeTime(micros, ledgers, deadline);
+        StoredFrame frame = reader.one(position.ledgerId(), position.entryId(), deadline);
         long found = frame.header().appendTimeMicros() >= micros ? frame.baseOffset() : frame.endOffset();
         return Math.clamp(found, firstOffset, visibleEnd);
     }

@@ -73,8 +73,8 @@ final class LedgerRoller {
 
     /** Call this for each stored frame, on the appending thread. */
     void stored(StoredFrame frame) {
-        if (frame.place().ledgerId() != current) {
-            started(frame.place().ledgerId());
+        if (frame.position().ledgerId() != current) {
+            started(frame.position().ledgerId());
         }
         long before = bytes.getAndAdd(frame.lengthBytes());
         if (before < fullBytes && before + frame.lengthBytes() >= fullBytes) {

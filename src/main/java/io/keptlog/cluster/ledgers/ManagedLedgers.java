@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ledgers;
 
-import io.keptlog.cluster.ledgers.StoredFrame.Place;
+import io.keptlog.cluster.ledgers.StoredFrame.EntryPosition;
 import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.QuorumPolicy;
@@ -180,7 +180,7 @@ final class ManagedLedgers {
      *
      * @param properties are stored first, because the entries that say where the log ends may be deleted as well
      */
-    static void trim(ManagedLedgerImpl ledger, Place last, Map<String, String> properties, Deadline deadline)
+    static void trim(ManagedLedgerImpl ledger, EntryPosition last, Map<String, String> properties, Deadline deadline)
             throws ExecutionException, TimeoutException {
         deadline.get(call(UpdatePropertiesCallback.class, c -> ledger.asyncSetProperties(properties, c, null)));
         ManagedCursor cursor = deadline.get(call(

@@ -68,7 +68,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     // Guarded by the lock.
     private final Map<ConsumerKey, ConsumerOffset> offsets = new HashMap<>();
     private final Map<ConsumerKey, ClaimRecords> claims = new HashMap<>();
-    private final OffsetFeed feed = new OffsetFeed(offsets, claims);
+    private final OffsetChangeFeed feed = new OffsetChangeFeed(offsets, claims);
     /** The number of each consumer's last change, until it is confirmed. */
     private final Map<ConsumerKey, Long> unconfirmed = new HashMap<>();
 
@@ -330,7 +330,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     /**
      * The changes since the mark, confirmed or not: the results of a job were confirmed before its acknowledgement was sent.
      *
-     * @param room see {@link OffsetFeed#take}
+     * @param room see {@link OffsetChangeFeed#take}
      * @return null while the offsets have to be opened again, or wait for a new ledger
      */
     public ArchivedCluster.@Nullable OffsetChanges changesSince(

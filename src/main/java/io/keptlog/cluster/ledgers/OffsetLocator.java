@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ledgers;
 
-import io.keptlog.cluster.ledgers.StoredFrame.Place;
+import io.keptlog.cluster.ledgers.StoredFrame.EntryPosition;
 import io.keptlog.domain.Deadline;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,16 +18,16 @@ import java.util.function.ToLongFunction;
  * <p>{@code ledgers} is always a non-empty map from ledger to number of entries.
  */
 final class OffsetLocator {
-    private static final int PLACES_MAX = 4096;
+    private static final int POSITIONS_MAX = 4096;
     /** A place takes about 100 bytes. All of them may take an eighth of what the recent frames take. */
-    private static final int FRAME_BYTES_PER_PLACE = 800;
+    private static final int FRAME_BYTES_PER_POSITION = 800;
     /** One in so many entries is remembered. */
     private static final int REMEMBER_EVERY = 64;
 
     private final EntryReader reader;
     private final ReadMemory.FrameMemory memory;
     private final Map<Long, Start> starts = new ConcurrentHashMap<>();
-    private final ConcurrentSkipListMap<Long, Place> places = new ConcurrentSkipListMap<>();
+    private final ConcurrentSkipListMap<Long, EntryPosition> positions = new ConcurrentSkipListMap<>();
 
     OffsetLocator(EntryReader reader, ReadMemory.FrameMemory memory) {
         this.memory = memory;
@@ -43,28 +43,28 @@ final class OffsetLocator {
 
     /** Call this for every frame that passes by. */
     void seen(StoredFrame frame) {
-        if (frame.place().entryId() % REMEMBER_EVERY == 0) {
+        if (frame.position().entryId() % REMEMBER_EVERY == 0) {
             remember(frame);
         }
     }
 
     /** Spares the search for a reader that goes on behind this frame. The entry after it need not exist. */
     void rememberEnd(StoredFrame frame) {
-        places.putIfAbsent(
+        positions.putIfAbsent(
                 frame.endOffset(),
-                new Place(frame.place().ledgerId(), frame.place().entryId() + 1));
+                new EntryPosition(frame.position().ledgerId(), frame.position().entryId() + 1));
         trim();
     }
 
     private void remember(StoredFrame frame) {
-        places.put(frame.baseOffset(), frame.place());
+        positions.put(frame.baseOffset(), frame.position());
         trim();
     }
 
     void trim() {
-        long max = Math.min(PLACES_MAX, memory.bytesForEach() / FRAME_BYTES_PER_PLACE);
-        while (places.size() > max) {
-            places.pollFirstEntry();
+        long max = Math.min(POSITIONS_MAX, memory.bytesForEach() / FRAME_BYTES_PER_POSITION);
+        while (positions.size() > max) {
+            positions.pollFirstEntry();
         }
     }
 
@@ -89,15 +89,15 @@ final class OffsetLocator {
 
     /** Forgets what is deleted. */
     void forgetBefore(long offset, NavigableMap<Long, Long> ledgers) {
-        places.headMap(offset).clear();
+        positions.headMap(offset).clear();
         starts.keySet().retainAll(ledgers.keySet());
     }
 
     /** The newest entry whose base offset is at most the offset, or the partition's first entry. */
-    Place atOrBefore(long offset, NavigableMap<Long, Long> ledgers, Deadline deadline) {
-        Map.Entry<Long, Place> below = places.floorEntry(offset);
+    EntryPosition atOrBefore(long offset, NavigableMap<Long, Long> ledgers, Deadline deadline) {
+        Map.Entry<Long, EntryPosition> below = positions.floorEntry(offset);
         if (below != null && below.getKey() == offset) {
-            Place exact = below.getValue();
+            EntryPosition exact = below.getValue();
             if (ledgers.getOrDefault(exact.ledgerId(), 0L) > exact.entryId()) {
                 return exact;
             }
@@ -108,7 +108,7 @@ final class OffsetLocator {
         if (below != null && below.getValue().ledgerId() == ledgerId) {
             low = below.getValue().entryId();
         }
-        Map.Entry<Long, Place> above = places.higherEntry(offset);
+        Map.Entry<Long, EntryPosition> above = positions.higherEntry(offset);
         if (above != null && above.getValue().ledgerId() == ledgerId) {
             high = Math.min(high, above.getValue().entryId() - 1);
         }
@@ -116,7 +116,7 @@ final class OffsetLocator {
     }
 
     /** The newest entry that was appended before the time, or the partition's first entry. */
-    Place beforeTime(long micros, NavigableMap<Long, Long> ledgers, Deadline deadline) {
+    EntryPosition beforeTime(long micros, NavigableMap<Long, Long> ledgers, Deadline deadline) {
         ToLongFunction<Start> time = Start::appendTimeMicros;
         long ledgerId = newestLedger(ledgers, deadline, time, micros - 1);
         return newestEntry(ledgerId, 0, ledgers.getOrDefault(ledgerId, 1L) - 1, deadline, time, micros - 1);
@@ -138,7 +138,7 @@ final class OffsetLocator {
         return ids.get(low);
     }
 
-    private Place newestEntry(
+    private EntryPosition newestEntry(
             long ledgerId, long from, long to, Deadline deadline, ToLongFunction<Start> key, long atMost) {
         long low = from;
         long high = to;
@@ -152,6 +152,6 @@ final class OffsetLocator {
                 high = middle - 1;
             }
         }
-        return new Place(ledgerId, low);
+        return new EntryPosition(ledgerId, low);
     }
 }

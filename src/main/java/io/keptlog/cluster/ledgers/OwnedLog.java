@@ -108,7 +108,7 @@ public abstract class OwnedLog implements PartitionLog, LedgerSyncTarget, AutoCl
                 .map(frame -> new ArchivedCluster.Frame(
                         frame.header(),
                         frame.bytes().asSlice(0, frame.header().frameLength()),
-                        frame.place().entryId() == 0))
+                        frame.position().entryId() == 0))
                 .toList();
     }
 

@@ -2,7 +2,7 @@
 package io.keptlog.cluster.ledgers;
 
 import io.keptlog.cluster.bookies.BookieMonitor;
-import io.keptlog.cluster.ledgers.StoredFrame.Place;
+import io.keptlog.cluster.ledgers.StoredFrame.EntryPosition;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.cluster.metadata.ClusterReports;
 import io.keptlog.cluster.metadata.RestoredEnds;
@@ -57,8 +57,8 @@ import org.slf4j.LoggerFactory;
 public final class PartitionStorage {
     private static final Logger LOG = LoggerFactory.getLogger(PartitionStorage.class);
     private static final String RECORDS = ClusterMetadata.ROOT + "/partitions/";
-    private static final int REHEARSALS = 10;
-    private static final int REHEARSAL_MILLIS = 3_000;
+    private static final int WARM_UP_ROUNDS = 10;
+    private static final int WARM_UP_MILLIS = 3_000;
 
     private final ClusterMetadata metadata;
     private final LedgerClient client;
@@ -171,7 +171,7 @@ public final class PartitionStorage {
         LedgerMetadata newest = newestLedger(spec, record, deadline);
         EntryReader entries = entryReader(spec);
         if (newest != null && newest.isClosed() && newest.getLastEntryId() >= 0) {
-            readEndsAhead(name, entries, new Place(record.newestLedger(), newest.getLastEntryId()), deadline);
+            readEndsAhead(name, entries, new EntryPosition(record.newestLedger(), newest.getLastEntryId()), deadline);
         }
         OwnedLog log = null;
         try {
@@ -189,7 +189,7 @@ public final class PartitionStorage {
     }
 
     /** After a hand-over, the first and the last entry are known already, and can be read while the next ledger is created. */
-    private void readEndsAhead(String name, EntryReader entries, Place last, Deadline deadline) {
+    private void readEndsAhead(String name, EntryReader entries, EntryPosition last, Deadline deadline) {
         background.execute(() -> entries.readAhead(last, deadline));
         background.execute(() -> {
             try {
@@ -197,7 +197,7 @@ public final class PartitionStorage {
                 long oldest =
                         info == null || info.ledgers.isEmpty() ? Long.MAX_VALUE : info.ledgers.getFirst().ledgerId;
                 if (oldest <= last.ledgerId()) {
-                    entries.readAhead(new Place(oldest, 0), deadline);
+                    entries.readAhead(new EntryPosition(oldest, 0), deadline);
                 }
             } catch (KeptlogException e) {
                 LOG.debug("the first entry of {} was not read ahead: {}", name, e.reason());
@@ -262,7 +262,7 @@ public final class PartitionStorage {
                 new ProducerSnapshots(client, metadata, () -> ManagedLedgers.policy(ledger.getConfig()), name(spec));
         CompletableFuture<Optional<ProducerSnapshots.Snapshot>> snapshot =
                 inBackground(() -> Optional.ofNullable(producers.read()));
-        TrimmedTail trimmed = TrimmedTail.read(ledger.getProperties(), spec.incarnation());
+        TrimCheckpoint trimmed = TrimCheckpoint.read(ledger.getProperties(), spec.incarnation());
         var reader =
                 new LedgerReader(entries, () -> ManagedLedgers.entries(ledger), trimmed.chain(), readMemory, deadline);
         try {
@@ -316,7 +316,7 @@ public final class PartitionStorage {
 
     /** The offsets that cannot be read any more, and why. Reports those that the metadata does not know to be deleted. */
     private Slice.Gap beforeFirstMessage(
-            PartitionSpec spec, LedgerReader reader, TrimmedTail trimmed, Deadline deadline) {
+            PartitionSpec spec, LedgerReader reader, TrimCheckpoint trimmed, Deadline deadline) {
         List<Long> lost = reader.skipLostLedgers(deadline);
         long firstOffset = Math.max(trimmed.firstOffset(), reader.firstOffset(deadline));
         if (lost.isEmpty() || firstOffset == trimmed.firstOffset()) {
@@ -440,7 +440,7 @@ public final class PartitionStorage {
                 entries.put(one.ledgerId, count);
             }
         }
-        TrimmedTail trimmed = TrimmedTail.read(info == null ? null : info.properties, spec.incarnation());
+        TrimCheckpoint trimmed = TrimCheckpoint.read(info == null ? null : info.properties, spec.incarnation());
         var reader = new LedgerReader(entryReader, () -> entries, trimmed.chain(), readMemory, deadline);
         try {
             Slice.Gap before = beforeFirstMessage(spec, reader, trimmed, deadline);
@@ -505,9 +505,9 @@ public final class PartitionStorage {
      * Opens, uses and deletes partitions that are in no catalog. Afterwards, the code is loaded and the bookies are connected, so that the first real partitions open faster.
      * A crash meanwhile leaves a few tiny ledgers.
      */
-    public void rehearse(QuorumPolicy policy) {
-        var end = Deadline.inMillis(REHEARSAL_MILLIS);
-        for (int i = 0; i < REHEARSALS && !end.passed(); i++) {
+    public void warmUp(QuorumPolicy policy) {
+        var end = Deadline.inMillis(WARM_UP_MILLIS);
+        for (int i = 0; i < WARM_UP_ROUNDS && !end.passed(); i++) {
             var deadline = Deadline.inMillis(Limits.LEDGER_READ_MAX_MILLIS);
             var spec = new PartitionSpec(
                     new PartitionRef(0, 0, 0),

@@ -152,7 +152,7 @@ final class ProducerSnapshots {
 
     /** Call this for each frame after the newest snapshot. */
     void passed(StoredFrame frame) {
-        long ledger = frame.place().ledgerId();
+        long ledger = frame.position().ledgerId();
         if (newestLedger.getAndAccumulate(ledger, Math::max) < ledger) {
             ledgersSinceSnapshot.incrementAndGet();
         }

@@ -44,7 +44,7 @@ final class RestoredLog implements ClusterWriter.Log, AddEntryCallback {
     private long producersEnd;
 
     private long snapshotEnd;
-    private TrimmedTail trimmed;
+    private TrimCheckpoint trimmed;
     private FrameChain end;
     /** See {@link StoredFrame#savedTotal}. */
     private long savedTotal;
@@ -86,7 +86,7 @@ final class RestoredLog implements ClusterWriter.Log, AddEntryCallback {
         this.interceptor = interceptor;
         this.snapshots = snapshots;
         this.shared = shared;
-        this.trimmed = TrimmedTail.read(ledger.getProperties(), spec.incarnation());
+        this.trimmed = TrimCheckpoint.read(ledger.getProperties(), spec.incarnation());
         try (LedgerReader reader = shared.reader(spec, ledger, trimmed.chain(), deadline())) {
             this.end = reader.openedAt();
             this.savedTotal = reader.savedTotal();
@@ -122,7 +122,7 @@ final class RestoredLog implements ClusterWriter.Log, AddEntryCallback {
         FrameHeader header = archived.behind(end);
         if (header.afterGap() && end.endOffset() <= trimmed.firstOffset()) {
             // A broker takes the first entry for the log's beginning, and needs to know why.
-            store(new TrimmedTail(end, header.baseOffset(), Gap.Reason.DAMAGE));
+            store(new TrimCheckpoint(end, header.baseOffset(), Gap.Reason.DAMAGE));
         }
         byte[] frame = new byte[header.frameLength()];
         MemorySegment.copy(body, 0, MemorySegment.ofArray(frame), FrameHeader.HEADER_BYTES, header.bodyLength());
@@ -147,7 +147,7 @@ final class RestoredLog implements ClusterWriter.Log, AddEntryCallback {
         append.answer.complete(new StoredFrame(
                 MemorySegment.NULL,
                 append.header,
-                new StoredFrame.Place(position.getLedgerId(), position.getEntryId())));
+                new StoredFrame.EntryPosition(position.getLedgerId(), position.getEntryId())));
     }
 
     @Override
@@ -205,7 +205,7 @@ final class RestoredLog implements ClusterWriter.Log, AddEntryCallback {
         if (end.endOffset() < offset) {
             end = first;
         }
-        var tail = new TrimmedTail(end, offset, reason);
+        var tail = new TrimCheckpoint(end, offset, reason);
         if (offset > trimmed.firstOffset()) {
             store(tail);
         }
@@ -218,7 +218,7 @@ final class RestoredLog implements ClusterWriter.Log, AddEntryCallback {
         }
     }
 
-    private void store(TrimmedTail tail) {
+    private void store(TrimCheckpoint tail) {
         var stored = new CompletableFuture<Boolean>();
         ledger.asyncSetProperties(
                 tail.properties(),

@@ -17,19 +17,19 @@ import java.util.Arrays;
  * <p>From a log's first compressed frame on, each entry ends with a u64 behind the frame: the bytes that compression has saved in the log up to and
  * including this frame. So the first and the last entry tell a log's original size.
  */
-public record StoredFrame(MemorySegment bytes, FrameHeader header, Place place) {
+public record StoredFrame(MemorySegment bytes, FrameHeader header, EntryPosition position) {
     /** BookKeeper's client limits its network frames to 5 MiB, and they carry more than the entry. */
     static final int FRAME_MAX_BYTES = (5 << 20) - (64 << 10);
 
     /** Where an entry is. The entry ID is −1 if there is none yet. */
-    public record Place(long ledgerId, long entryId) {
-        static final Place NONE = new Place(-1, -1);
+    public record EntryPosition(long ledgerId, long entryId) {
+        static final EntryPosition NONE = new EntryPosition(-1, -1);
     }
 
     /**
      * @throws KeptlogException PARTITION_DAMAGED: the bytes are not a frame of this incarnation
      */
-    public static StoredFrame parse(byte[] entry, Place place, long incarnation) {
+    public static StoredFrame parse(byte[] entry, EntryPosition position, long incarnation) {
         MemorySegment bytes = MemorySegment.ofArray(entry);
         FrameHeader header = entry.length < FrameHeader.HEADER_BYTES
                 ? null
@@ -39,10 +39,10 @@ public record StoredFrame(MemorySegment bytes, FrameHeader header, Place place) 
                 || FrameHeader.bodyCrc(bytes, 0, header.bodyLength()) != header.bodyCrc()) {
             throw new KeptlogException(
                     ErrorCode.PARTITION_DAMAGED,
-                    "Entry " + place.entryId() + " of ledger " + place.ledgerId()
+                    "Entry " + position.entryId() + " of ledger " + position.ledgerId()
                             + " is not a frame of this partition.");
         }
-        return new StoredFrame(bytes, header, place);
+        return new StoredFrame(bytes, header, position);
     }
 
     /**

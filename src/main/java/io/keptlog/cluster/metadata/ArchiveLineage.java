@@ -41,11 +41,11 @@ public final class ArchiveLineage {
     /**
      * Fences the former writer.
      *
-     * @param requireTurn throws unless the caller may write. It runs between the read and the write, so a process that is frozen after it fences nobody
+     * @param requireLeader throws unless the caller may write. It runs between the read and the write, so a process that is frozen after it fences nobody
      */
-    public static ArchiveLineage open(ClusterMetadata metadata, String archiveId, Runnable requireTurn) {
+    public static ArchiveLineage open(ClusterMetadata metadata, String archiveId, Runnable requireLeader) {
         var opened = new ArchiveLineage(metadata, archiveId);
-        requireTurn.run();
+        requireLeader.run();
         opened.write(opened.content);
         return opened;
     }

@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RestoreState {
     private static final String LOCK = ClusterMetadata.ROOT + "/restore/lock";
-    private static final String NOTES = ClusterMetadata.ROOT + "/restore/notes";
+    private static final String CHECKPOINTS = ClusterMetadata.ROOT + "/restore/notes";
     private static final String PARTITIONS = ClusterMetadata.ROOT + "/restore/partitions";
 
     private final ClusterMetadata metadata;
@@ -88,13 +88,13 @@ public final class RestoreState {
         }
     }
 
-    public byte @Nullable [] note(String name) {
-        ClusterMetadata.Value value = metadata.getLatest(NOTES + "/" + name);
+    public byte @Nullable [] checkpoint(String name) {
+        ClusterMetadata.Value value = metadata.getLatest(CHECKPOINTS + "/" + name);
         return value == null ? null : value.bytes();
     }
 
-    public void putNote(String name, byte[] note) {
-        put(NOTES + "/" + name, CatalogValues.limited(note, "The restore's " + name));
+    public void putCheckpoint(String name, byte[] checkpoint) {
+        put(CHECKPOINTS + "/" + name, CatalogValues.limited(checkpoint, "The restore's " + name));
     }
 
     private void put(String path, byte[] bytes) {
@@ -121,24 +121,24 @@ public final class RestoreState {
                 .toList();
     }
 
-    public Map<Tombstone, byte[]> partitionNotes() {
-        var notes = new HashMap<Tombstone, byte[]>();
-        metadata.getAll(partitionPaths()).forEach((path, note) -> notes.put(partition(path), note));
-        return notes;
+    public Map<Tombstone, byte[]> partitionCheckpoints() {
+        var checkpoints = new HashMap<Tombstone, byte[]>();
+        metadata.getAll(partitionPaths()).forEach((path, checkpoint) -> checkpoints.put(partition(path), checkpoint));
+        return checkpoints;
     }
 
-    public void putNote(Tombstone partition, byte[] note) {
-        put(path(partition), note);
+    public void putCheckpoint(Tombstone partition, byte[] checkpoint) {
+        put(path(partition), checkpoint);
     }
 
-    public void dropNote(Tombstone partition) {
+    public void dropCheckpoint(Tombstone partition) {
         metadata.delete(path(partition));
     }
 
-    public void dropNotes() {
+    public void dropCheckpoints() {
         metadata.deleteLater(partitionPaths());
         // ZooKeeper answers in order, so these also wait for the others.
-        metadata.children(NOTES).stream().sorted().forEach(name -> metadata.delete(NOTES + "/" + name));
+        metadata.children(CHECKPOINTS).stream().sorted().forEach(name -> metadata.delete(CHECKPOINTS + "/" + name));
     }
 
     /** Replaces those of an earlier attempt. */
@@ -155,14 +155,14 @@ public final class RestoreState {
     }
 
     /** The values of a catalog that are too large, one sentence each. */
-    public static List<String> misfits(CatalogState catalog) {
-        var misfits = new ArrayList<String>();
-        var unused = encode(catalog, misfits);
-        return misfits;
+    public static List<String> incompatibilities(CatalogState catalog) {
+        var incompatibilities = new ArrayList<String>();
+        var unused = encode(catalog, incompatibilities);
+        return incompatibilities;
     }
 
     /** By path. Deleted partitions and ended sessions are left out: the cluster has no data of those, and its own key for these. */
-    private static Map<String, byte[]> encode(CatalogState catalog, List<String> misfits) {
+    private static Map<String, byte[]> encode(CatalogState catalog, List<String> incompatibilities) {
         String change = SharedValue.MISSING.newChange();
         var values = new HashMap<String, byte[]>();
         catalog.streams().forEach((id, stream) -> {
@@ -170,7 +170,7 @@ public final class RestoreState {
                 values.put(
                         ClusterCatalog.path(id, change), new StreamValue(change, stream, Set.of()).encodeLimited(id));
             } catch (KeptlogException tooLarge) {
-                misfits.add(tooLarge.reason());
+                incompatibilities.add(tooLarge.reason());
             }
         });
         var rest = new CatalogState(
@@ -182,18 +182,18 @@ public final class RestoreState {
                     .encode();
             values.put(ClusterCatalog.HEAD, CatalogValues.limited(head, "The catalog's list of streams and users"));
         } catch (KeptlogException tooLarge) {
-            misfits.add(tooLarge.reason());
+            incompatibilities.add(tooLarge.reason());
         }
         return values;
     }
 
     /** The first broker deletes the values of streams that an interrupted attempt has left. */
     public void publish(CatalogState catalog) {
-        var misfits = new ArrayList<String>();
-        Map<String, byte[]> values = encode(catalog, misfits);
+        var incompatibilities = new ArrayList<String>();
+        Map<String, byte[]> values = encode(catalog, incompatibilities);
         byte[] head = values.remove(ClusterCatalog.HEAD);
-        if (head == null || !misfits.isEmpty()) {
-            throw new KeptlogException(ErrorCode.NO_SPACE, String.join(" ", misfits));
+        if (head == null || !incompatibilities.isEmpty()) {
+            throw new KeptlogException(ErrorCode.NO_SPACE, String.join(" ", incompatibilities));
         }
         ClusterMetadata.Value marker = metadata.getLatest(ClusterCatalog.HEAD);
         if (marker == null || !SharedValue.isRestoring(marker)) {
@@ -213,7 +213,7 @@ public final class RestoreState {
     /** Call this when no partition is left. */
     public void abandon() {
         report(List.of(), 0);
-        dropNotes();
+        dropCheckpoints();
         metadata.delete(ClusterCatalog.HEAD);
     }
 }

@@ -76,7 +76,7 @@ final class ArchiveElection {
             return new Election(chosen, null);
         }
         if (!fits || !(Objects.equals(chosen, own) || choose(own, stored))) {
-            endTurn();
+            resign();
             return new Election(chosen, null);
         }
         return new Election(own, lock.text());
@@ -98,13 +98,13 @@ final class ArchiveElection {
                 .isPresent();
     }
 
-    void endTurn() {
+    void resign() {
         metadata.deleteOwn(LOCK);
     }
 
-    void requireTurn(String turn) {
+    void requireLeader(String term) {
         ClusterMetadata.Value lock = metadata.getLatest(LOCK);
-        if (lock == null || !lock.mine() || !lock.text().equals(turn)) {
+        if (lock == null || !lock.mine() || !lock.text().equals(term)) {
             throw ClusterErrors.notPrimary("Another broker archives now.");
         }
     }

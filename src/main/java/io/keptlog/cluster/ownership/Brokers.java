@@ -43,12 +43,12 @@ public final class Brokers {
     private int grantedMillis;
     private boolean registered;
     /** Whether partitions of an ended session may still be open. True at first, when there are none. */
-    private boolean lost = true;
+    private boolean sessionLost = true;
 
     private volatile boolean paused = true;
     private volatile List<Broker> live = List.of();
     /** The live brokers that are not paused. */
-    private volatile List<Broker> sharing = List.of();
+    private volatile List<Broker> active = List.of();
 
     private volatile long unchangedSinceNanos = System.nanoTime();
 
@@ -97,7 +97,7 @@ public final class Brokers {
      * Renews the lease, registers again if the session has ended, and reads the other live brokers. After an exception, call it again; it still reports an ended
      * session.
      *
-     * @return false if the session that held this broker's locks has ended. Then close all partitions and call {@link #letGo}; there is no lease
+     * @return false if the session that held this broker's locks has ended. Then close all partitions and call {@link #acknowledgeSessionLoss}; there is no lease
      *     before that
      */
     public boolean keepAlive() {
@@ -108,14 +108,14 @@ public final class Brokers {
         ClusterMetadata.Value own = metadata.getLatest(path);
         if (own == null || !own.mine()) {
             lease = null;
-            lost = true;
+            sessionLost = true;
             register(path, own);
-        } else if (!lost) {
+        } else if (!sessionLost) {
             lease = new Lease(before, granted * 1_000_000L);
             reportShortSession(granted);
         }
         refresh();
-        return !lost;
+        return !sessionLost;
     }
 
     private void reportShortSession(int granted) {
@@ -129,8 +129,8 @@ public final class Brokers {
     }
 
     /** All partitions of the ended session are closed. */
-    public void letGo() {
-        lost = false;
+    public void acknowledgeSessionLoss() {
+        sessionLost = false;
     }
 
     private void register(String path, ClusterMetadata.@Nullable Value leftover) {
@@ -139,7 +139,7 @@ public final class Brokers {
             metadata.delete(path);
         }
         if (!registered) {
-            withdrawFormerRuns();
+            removeStaleRegistrations();
             registered = true;
         }
         storePause();
@@ -147,7 +147,7 @@ public final class Brokers {
     }
 
     /** After a crash, the former run of this broker is listed until its session ends, and others would still send requests there. */
-    private void withdrawFormerRuns() {
+    private void removeStaleRegistrations() {
         refresh();
         for (Broker broker : live) {
             if (hasMyName(broker)) {
@@ -160,18 +160,18 @@ public final class Brokers {
         return other.name().equals(self.name()) && !other.id().equals(self.id());
     }
 
-    private static void reportTwin(Broker twin) {
+    private static void reportDuplicateName(Broker duplicate) {
         LOG.error(
                 "The broker at {} is also named '{}'. Only one of the two gets partitions, and each interrupts the other when it starts."
                         + " Give each broker its own keptlog.cluster.broker-name.",
-                twin.peerAddress(),
-                twin.name());
+                duplicate.peerAddress(),
+                duplicate.name());
     }
 
     /** Gives up this broker's share of the partitions. It keeps what it owns until it hands it over. */
     public void pause() {
         paused = true;
-        sharing = sharing.stream().filter(broker -> !broker.equals(self)).toList();
+        active = active.stream().filter(broker -> !broker.equals(self)).toList();
         storePause();
     }
 
@@ -225,14 +225,14 @@ public final class Brokers {
                     .forEach(gone);
             known.values().retainAll(now);
             if (registered) {
-                now.stream().filter(this::hasMyName).forEach(Brokers::reportTwin);
+                now.stream().filter(this::hasMyName).forEach(Brokers::reportDuplicateName);
             }
         }
         // Read after the live brokers, because a broker that starts is paused before it is registered.
         List<String> pausedIds = metadata.children(PAUSED);
         now.removeIf(broker -> broker.equals(self) ? paused : pausedIds.contains(broker.id()));
-        if (!now.equals(sharing)) {
-            sharing = List.copyOf(now);
+        if (!now.equals(active)) {
+            active = List.copyOf(now);
             unchangedSinceNanos = System.nanoTime();
         }
     }
@@ -266,8 +266,8 @@ public final class Brokers {
     }
 
     /** The live brokers that have a share of the partitions. */
-    public List<Broker> sharing() {
-        return sharing;
+    public List<Broker> active() {
+        return active;
     }
 
     @Nullable
@@ -290,7 +290,7 @@ public final class Brokers {
     Broker preferredOwner(String partition) {
         Broker best = self;
         long bestScore = Long.MIN_VALUE;
-        for (Broker broker : sharing) {
+        for (Broker broker : active) {
             long score = score(partition, broker.name());
             if (score > bestScore) {
                 best = broker;

@@ -97,7 +97,7 @@ public final class OwnershipBalancer implements AutoCloseable {
                     ownership.open().size());
             ownership.dropAll();
             router.forgetOtherOwners();
-            brokers.letGo();
+            brokers.acknowledgeSessionLoss();
             return;
         }
         if (resumed) {
@@ -139,7 +139,7 @@ public final class OwnershipBalancer implements AutoCloseable {
             log.maintain(policy);
         }
         // A read-only partition is opened again when there are enough bookies.
-        if (log == null ? canCreateLedger(policy) : log.lost()) {
+        if (log == null ? canCreateLedger(policy) : log.isFenced()) {
             ownership.drop(partition);
         }
     }

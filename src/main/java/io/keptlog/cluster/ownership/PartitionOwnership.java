@@ -71,7 +71,7 @@ public final class PartitionOwnership {
         try {
             OwnedPartition found = Deadline.inMillis(OPEN_WAIT_MILLIS).get(opening);
             LedgerLog log = found.writableLog();
-            if (log != null && log.lost()) {
+            if (log != null && log.isFenced()) {
                 drop(found);
                 throw ClusterErrors.notPrimary();
             }

@@ -102,7 +102,7 @@ public final class PartitionRouter {
                             "Partition " + spec.ref() + " has been deleted.",
                             "partition_id");
                 }
-                boolean isLastBroker = ownership.isClosed() && brokers.sharing().isEmpty();
+                boolean isLastBroker = ownership.isClosed() && brokers.active().isEmpty();
                 if (e.code() != ErrorCode.NOT_PRIMARY || isLastBroker || deadline.passed()) {
                     throw e;
                 }

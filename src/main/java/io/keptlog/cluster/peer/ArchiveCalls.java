@@ -29,7 +29,7 @@ import tools.jackson.databind.json.JsonMapper;
 /**
  * The requests between brokers that a cluster's archive needs: the gRPC service {@code Archive}. Requests and replies are a {@code BytesValue} with the JSON
  * of the Java types. Frames travel as they are stored, each behind one byte that is 1 if it begins a ledger. Tails and marks travel as the changes of a
- * {@link Listing}.
+ * {@link IncrementalList}.
  */
 public final class ArchiveCalls {
     private static final String SERVICE = "Archive";
@@ -68,8 +68,8 @@ public final class ArchiveCalls {
     }
 
     public static ServerServiceDefinition service(Answers here) {
-        var tails = new Listing<Tail>();
-        var marks = new Listing<OffsetsKnown>();
+        var tails = new IncrementalList<Tail>();
+        var marks = new IncrementalList<OffsetsKnown>();
         return ServerServiceDefinition.builder(SERVICE)
                 .addMethod(
                         TAILS,
@@ -105,8 +105,8 @@ public final class ArchiveCalls {
     /** The broker at this address. Keep the result, because it remembers the lists that the broker has sent. */
     public static Answers at(PeerClient peers, String address) {
         return new Answers() {
-            private final Listing<Tail> tails = new Listing<>();
-            private final Listing<OffsetsKnown> marks = new Listing<>();
+            private final IncrementalList<Tail> tails = new IncrementalList<>();
+            private final IncrementalList<OffsetsKnown> marks = new IncrementalList<>();
 
             private ByteString ask(
                     MethodDescriptor<BytesValue, BytesValue> method, ByteString request, Deadline deadline) {
@@ -116,14 +116,15 @@ public final class ArchiveCalls {
 
             @Override
             public List<Tail> tails(Deadline deadline) {
-                return tails.fetch(version ->
-                        read(ask(TAILS, json(version), deadline), new TypeReference<Listing.Changes<Tail>>() {}));
+                return tails.fetch(version -> read(
+                        ask(TAILS, json(version), deadline), new TypeReference<IncrementalList.Changes<Tail>>() {}));
             }
 
             @Override
             public List<OffsetsKnown> marks(Deadline deadline) {
                 return marks.fetch(version -> read(
-                        ask(MARKS, json(version), deadline), new TypeReference<Listing.Changes<OffsetsKnown>>() {}));
+                        ask(MARKS, json(version), deadline),
+                        new TypeReference<IncrementalList.Changes<OffsetsKnown>>() {}));
             }
 
             @Override

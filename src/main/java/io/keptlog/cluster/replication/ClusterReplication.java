@@ -100,7 +100,7 @@ public final class ClusterReplication implements Replication {
 
     @Override
     public List<BrokerView> brokers() {
-        return brokers.sharing().stream()
+        return brokers.active().stream()
                 .map(b -> new BrokerView(b.name(), b.httpAddress(), b.equals(brokers.self())))
                 .toList();
     }

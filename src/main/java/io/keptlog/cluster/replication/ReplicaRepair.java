@@ -4,7 +4,7 @@ package io.keptlog.cluster.replication;
 import io.keptlog.cluster.ledgers.BookieCopies;
 import io.keptlog.cluster.ledgers.LedgerClient;
 import io.keptlog.cluster.ledgers.StoredFrame;
-import io.keptlog.cluster.ledgers.StoredFrame.Place;
+import io.keptlog.cluster.ledgers.StoredFrame.EntryPosition;
 import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
 import io.keptlog.domain.Deadline;
@@ -172,7 +172,7 @@ final class ReplicaRepair {
         for (long entry = first; entry < end; entry++) {
             var byBookie = new LinkedHashMap<String, CompletableFuture<CheckedCopy>>();
             for (String bookie : ledger.bookiesOf(entry)) {
-                byBookie.put(bookie, checks.check(bookie, new Place(ledger.ledgerId(), entry), incarnation));
+                byBookie.put(bookie, checks.check(bookie, new EntryPosition(ledger.ledgerId(), entry), incarnation));
             }
             asked.add(byBookie);
         }
@@ -363,7 +363,7 @@ final class ReplicaRepair {
     }
 
     private void writeMissing(EntryCopies entry, Progress progress, Deadline deadline) {
-        var place = new Place(entry.ledger().ledgerId(), entry.entryId());
+        var place = new EntryPosition(entry.ledger().ledgerId(), entry.entryId());
         List<String> good = entry.bookies(CopyState.PRESENT);
         if (good.isEmpty()) {
             progress.failed(
@@ -431,7 +431,7 @@ final class ReplicaRepair {
         }
 
         /** Never fails. */
-        CompletableFuture<CheckedCopy> check(String bookie, Place place, long incarnation) {
+        CompletableFuture<CheckedCopy> check(String bookie, EntryPosition place, long incarnation) {
             if (!mayAsk(bookie)) {
                 return CompletableFuture.completedFuture(new CheckedCopy(CopyState.UNREACHABLE, null));
             }

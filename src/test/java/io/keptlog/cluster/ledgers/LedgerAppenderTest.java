@@ -73,7 +73,8 @@ class LedgerAppenderTest {
     void recordEntries() {
         when(ledger.getState()).thenReturn(ManagedLedgerImpl.State.LedgerOpened);
         doAnswer(call -> {
-                    sent.add(StoredFrame.parse(ByteBufUtil.getBytes(call.getArgument(0)), StoredFrame.Place.NONE, 5));
+                    sent.add(StoredFrame.parse(
+                            ByteBufUtil.getBytes(call.getArgument(0)), StoredFrame.EntryPosition.NONE, 5));
                     if (held != null) {
                         held.add(call.<ByteBuf>getArgument(0).retain());
                     }

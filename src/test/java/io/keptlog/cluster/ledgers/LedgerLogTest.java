@@ -216,7 +216,7 @@ class LedgerLogTest {
                 assertThat(append(owner, "two").baseOffset()).isEqualTo(1);
                 assertThatThrownBy(() -> append(former, "never")).isInstanceOf(KeptlogException.class);
                 refused(ErrorCode.NOT_PRIMARY, () -> append(former, "never"));
-                assertThat(former.lost()).isTrue();
+                assertThat(former.isFenced()).isTrue();
                 assertThat(readAll(owner, 0)).containsExactly("one", "two");
             }
         }
@@ -316,7 +316,7 @@ class LedgerLogTest {
                     .open(PartitionStorage.name(spec), ManagedLedgers.config(POLICY, false), soon());
             ManagedLedgers.close(same, soon());
             log.maintain(POLICY);
-            assertThat(log.lost()).isTrue();
+            assertThat(log.isFenced()).isTrue();
             refused(ErrorCode.NOT_PRIMARY, () -> append(log, "refused"));
         }
         try (LedgerLog log = broker.reopen(spec, POLICY)) {

@@ -278,7 +278,7 @@ class PartitionOwnershipTest {
             var self = new Broker("id-1", "broker", "127.0.0.1:1", "127.0.0.1:2", CatalogValues.FORMAT);
             var brokers = new Brokers(own, self, 60_000, address -> {});
             assertThat(brokers.keepAlive()).isFalse();
-            brokers.letGo();
+            brokers.acknowledgeSessionLoss();
             assertThat(brokers.keepAlive()).isTrue();
             assertThat(brokers.leaseHolds()).isTrue();
 
@@ -291,7 +291,7 @@ class PartitionOwnershipTest {
             other.delete(registrations + "broken");
             assertThat(brokers.keepAlive()).isFalse();
             assertThat(brokers.leaseHolds()).isFalse();
-            brokers.letGo();
+            brokers.acknowledgeSessionLoss();
             assertThat(brokers.keepAlive()).isTrue();
             assertThat(brokers.leaseHolds()).isTrue();
         }
@@ -316,7 +316,7 @@ class PartitionOwnershipTest {
                     2_000,
                     address -> {});
             brokers.keepAlive();
-            brokers.letGo();
+            brokers.acknowledgeSessionLoss();
             // The lease lasts one second, and a busy machine may need longer than that to renew it.
             Await.until("the lease holds", Duration.ofMinutes(1), () -> brokers.keepAlive() && brokers.leaseHolds());
 

@@ -77,7 +77,7 @@ class ZooKeeperSessionTest {
                 var metadata = new ClusterMetadata(link.uri(), LONG_SESSION_MILLIS)) {
             Brokers broker = broker(metadata, "broker");
             eventually(() -> {
-                broker.letGo();
+                broker.acknowledgeSessionLoss();
                 assertThat(broker.keepAlive() && broker.leaseHolds()).isTrue();
             });
 

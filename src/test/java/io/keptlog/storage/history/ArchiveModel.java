@@ -81,7 +81,7 @@ final class ArchiveModel {
             committer.clean(Throttle.NONE);
         } catch (IOException | KeptlogException e) {
             boolean explained = e instanceof StoreAway
-                    || e instanceof Source.MomentPassedException
+                    || e instanceof Source.SourceChangedException
                     || faults.io()
                     || faults.full
                     || faults.stopping;

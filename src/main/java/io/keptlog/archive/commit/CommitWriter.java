@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.commit;
+
+import io.keptlog.archive.format.ArchiveMarker;
+import io.keptlog.archive.format.Commit;
+import io.keptlog.archive.store.ObjectStore;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+
+/** Stores a commit unless its number is taken. This is the fence: of two writers, only one gets each number. */
+final class CommitWriter {
+    private final ObjectStore store;
+    private final boolean conditional;
+
+    private CommitWriter(ObjectStore store, boolean conditional) {
+        this.store = store;
+        this.conditional = conditional;
+    }
+
+    /** Raises the archive's format, and tries to create the marker again, with the same bytes, to see whether the store keeps its conditions. */
+    static CommitWriter probe(ObjectStore store, ArchiveMarker marker) throws IOException {
+        marker.raise(store);
+        try {
+            return new CommitWriter(store, !store.create(ArchiveMarker.KEY, marker.bytes()));
+        } catch (ObjectStore.ConditionRefusedException e) {
+            return new CommitWriter(store, false);
+        }
+    }
+
+    /** If not, two writers that send the same number at the same moment can both succeed. */
+    boolean isConditional() {
+        return conditional;
+    }
+
+    /**
+     * May be repeated with the same bytes after a failure.
+     *
+     * @return what the store has under this number: these bytes, or those of the writer that was first
+     */
+    byte[] send(long number, byte[] commit) throws IOException {
+        String key = Commit.key(number);
+        IOException failure;
+        try {
+            if (conditional ? store.create(key, commit) : putIfMissing(key, commit)) {
+                return commit;
+            }
+            failure = new IOException("The store says that commit " + number + " exists, but does not return it.");
+        } catch (IOException e) {
+            failure = e;
+        }
+        // The answer may have been lost, and a retry is refused because of its own first try.
+        try {
+            byte[] found = store.get(key);
+            if (found != null) {
+                return found;
+            }
+        } catch (IOException e) {
+            failure.addSuppressed(e);
+        }
+        throw failure;
+    }
+
+    private boolean putIfMissing(String key, byte[] commit) throws IOException {
+        if (store.get(key) != null) {
+            return false;
+        }
+        store.put(key, ByteBuffer.wrap(commit));
+        return true;
+    }
+}

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.archive.commit;
+
+import com.google.common.collect.Iterables;
+import io.keptlog.archive.format.ArchivedLog;
+import io.keptlog.archive.format.ArchivedLog.Extent;
+import io.keptlog.archive.format.Piece;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.storage.ArchivedCluster.Frame;
+import io.keptlog.storage.frame.FrameChain;
+import io.keptlog.storage.log.format.SegmentHeader;
+import java.io.IOException;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.TreeMap;
+
+/**
+ * Produces the bytes of an archived segment again from a cluster's frames. Each header depends on all before it, so the whole segment is read first. That
+ * also proves that the bytes are the same, because the last checksum must be the one that the archive has. For one thread.
+ */
+final class SegmentRebuilder {
+    private final ClusterFrameReader frames;
+
+    /** Of the segment that was read last, by position: one for each answer of the owner. */
+    private final NavigableMap<Long, SegmentCursor> points = new TreeMap<>();
+
+    private long copy;
+    private long extraBytes;
+
+    SegmentRebuilder(ClusterFrameReader frames) {
+        this.frames = frames;
+    }
+
+    long extraBytesRead() {
+        return extraBytes;
+    }
+
+    /** See {@link Source#read}. */
+    Piece read(PartitionSpec spec, ArchivedLog log, Extent wanted, Source.Buffer buffer) throws IOException {
+        long endOffset = prove(spec, log, wanted.segment());
+        SegmentCursor point =
+                Objects.requireNonNull(points.floorEntry(wanted.from())).getValue();
+        while (point.position() <= wanted.from()) {
+            List<Frame> read = frames.read(spec, point.chain().endOffset(), endOffset);
+            for (int i = 0; i < read.size(); point = point.after(read.get(i++))) {
+                if (point.position() == wanted.from()) {
+                    Piece piece = point.piece(log, read.subList(i, read.size()), wanted.to(), buffer);
+                    extraBytes += bytesOf(read) - piece.frames().byteSize();
+                    return piece;
+                }
+            }
+            extraBytes += bytesOf(read);
+        }
+        throw new Source.FrameMismatchException(wanted.segment());
+    }
+
+    private static long bytesOf(List<Frame> read) {
+        return read.stream().mapToLong(frame -> frame.header().frameLength()).sum();
+    }
+
+    /** @return the offset at which the segment ends */
+    private long prove(PartitionSpec spec, ArchivedLog log, long base) throws IOException {
+        int index = Iterables.indexOf(log.segments(), one -> one.baseOffset() == base);
+        ArchivedLog.Segment segment = log.segments().get(index);
+        ArchivedLog.Segment next =
+                index + 1 < log.segments().size() ? log.segments().get(index + 1) : null;
+        long endOffset = next == null ? log.endOffset() : next.baseOffset();
+        if (copy != log.copy()
+                || points.isEmpty()
+                || points.firstEntry().getValue().segment() != base) {
+            Integer previous = segment.previous();
+            if (previous == null && base > 0) {
+                throw new Source.FrameMismatchException(base);
+            }
+            copy = log.copy();
+            points.clear();
+            points.put(
+                    SegmentHeader.FIRST_FRAME_POSITION,
+                    SegmentCursor.beginning(
+                            previous == null
+                                    ? FrameChain.beginning(log.incarnation())
+                                    : new FrameChain(base, previous, 0, 0)));
+        }
+        SegmentCursor point = points.lastEntry().getValue();
+        while (point.chain().endOffset() < endOffset) {
+            List<Frame> read = frames.read(spec, point.chain().endOffset(), endOffset);
+            for (Frame frame : read) {
+                point = point.after(frame);
+            }
+            extraBytes += bytesOf(read);
+            points.put(point.position(), point);
+        }
+        Integer lastCrc = next == null ? Integer.valueOf(log.end().lastHeaderCrc()) : next.previous();
+        if (point.position() != segment.endPosition()
+                || !Objects.equals(lastCrc, point.chain().lastHeaderCrc())) {
+            points.clear();
+            throw new Source.FrameMismatchException(base);
+        }
+        return endOffset;
+    }
+}
