@@ -178,6 +178,24 @@ public class AccessControl {
         topic(streamId, topicId, "send_messages", TopicPermissions::sendMessages);
     }
 
+    /** For an access key, and for the list of a stream's queues. */
+    public void useStream(int streamId) {
+        if (!user(caller()).effectivePermissions().anyOn(streamId)) {
+            throw new KeptlogException(
+                    ErrorCode.UNAUTHORIZED, "You need a permission on this stream, or on one of its topics.");
+        }
+    }
+
+    /** For the URL, the attributes and the tags of a queue. */
+    public void sendOrPoll(int streamId, int topicId) {
+        require("send_messages or poll_messages", maySendOrPoll(streamId, topicId));
+    }
+
+    public boolean maySendOrPoll(int streamId, int topicId) {
+        TopicPermissions held = user(caller()).effectivePermissions().on(streamId, topicId);
+        return held.sendMessages() || held.pollMessages();
+    }
+
     private void global(String permission, Predicate<GlobalPermissions> allows) {
         require(permission, allows.test(user(caller()).effectivePermissions().everywhere()));
     }

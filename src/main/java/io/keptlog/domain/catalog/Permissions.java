@@ -155,6 +155,11 @@ public record Permissions(GlobalPermissions global, @Nullable Map<Integer, Strea
                 manage || wide.sendMessages || own.sendMessages);
     }
 
+    /** Whether they include any permission on the stream, or on one of its topics. */
+    public boolean anyOn(int streamId) {
+        return !on(streamId).equals(StreamPermissions.NONE) || stream(streamId).withoutEmptyGrants().topics != null;
+    }
+
     private StreamPermissions stream(int streamId) {
         return streams == null ? StreamPermissions.NONE : streams.getOrDefault(streamId, StreamPermissions.NONE);
     }

@@ -9,14 +9,17 @@ import io.keptlog.domain.message.EventAttributes.Header;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** The headers by which a dead letter tells where it comes from, and why. */
 public final class DeadLetterHeaders {
     private static final String TOPIC = "keptlog-origin-topic";
 
-    private static final List<String> NAMES = List.of(
+    private static final String GROUP = "keptlog-origin-group";
+
+    public static final List<String> NAMES = List.of(
             TOPIC,
-            "keptlog-origin-group",
+            GROUP,
             "keptlog-origin-partition",
             "keptlog-origin-offset",
             "keptlog-delivery-count",
@@ -64,6 +67,24 @@ public final class DeadLetterHeaders {
         return attributes.headers().stream()
                 .anyMatch(
                         one -> Arrays.equals(one.name(), origin.name()) && Arrays.equals(one.value(), origin.value()));
+    }
+
+    /** The names of the topic and the group that a dead letter comes from. */
+    public record Origin(String topic, String group) {}
+
+    /** Null if these are not the attributes of a dead letter. */
+    public static @Nullable Origin origin(EventAttributes attributes) {
+        String topic = value(attributes, TOPIC);
+        String group = topic == null ? null : value(attributes, GROUP);
+        return topic == null || group == null ? null : new Origin(topic, group);
+    }
+
+    private static @Nullable String value(EventAttributes attributes, String name) {
+        return attributes.headers().stream()
+                .filter(header -> name.equals(new String(header.name(), UTF_8)))
+                .map(header -> new String(header.value(), UTF_8))
+                .findFirst()
+                .orElse(null);
     }
 
     private static Header header(String name, String value) {

@@ -51,7 +51,7 @@ final class AdmissionFilter extends HttpFilter {
 
     void admit(Body kind, HttpServletRequest request, HttpServletResponse direct, FilterChain chain)
             throws ServletException, IOException {
-        if (kind != Body.SMALL) {
+        if (kind == Body.MESSAGES || kind == Body.EVENTS) {
             // The reply is short and needs no pacing.
             count(kind, request, direct, chain);
             return;
@@ -113,11 +113,11 @@ final class AdmissionFilter extends HttpFilter {
     private Admitted checkBody(
             @Nullable Caller caller, Body kind, HttpServletRequest request, HttpServletResponse response)
             throws IOException {
-        boolean produce = kind != Body.SMALL;
+        boolean produce = kind == Body.MESSAGES || kind == Body.EVENTS;
         boolean messages = caller != null && produce;
         ContentCoding coding = hasBody(request) ? coding(request, response, messages) : null;
-        if (caller != null && kind == Body.EVENTS) {
-            // The handler admits the body, because the query decides how it is read.
+        if (caller != null && (kind == Body.EVENTS || kind == Body.SIGNED)) {
+            // The handler admits the body, because the query or the action decides how it is read.
             var body = new MessageBody(request, coding, settings, budget, caller.share());
             return new Admitted(body, body);
         }

@@ -14,8 +14,8 @@ import org.springframework.boot.web.server.WebServerFactoryCustomizer;
 import org.springframework.stereotype.Component;
 
 /**
- * Lets a claim, or a poll that would store an offset, find out whether its client has hung up during the wait. The servlet API cannot tell, and the first
- * write to such a connection succeeds.
+ * Lets a claim, an SQS receive, or a poll that would store an offset, find out whether its client has hung up during the wait. The servlet API
+ * cannot tell, and the first write to such a connection succeeds.
  */
 public final class ClosedByClient extends ValveBase {
     private static final String ATTRIBUTE = ClosedByClient.class.getName();
@@ -32,9 +32,10 @@ public final class ClosedByClient extends ValveBase {
     @Override
     public void invoke(Request request, Response response) throws IOException, ServletException {
         String query = request.getQueryString();
-        if (query != null
-                && (query.contains("auto_commit=true")
-                        || request.getRequestURI().endsWith("/claims"))) {
+        if ((query != null
+                        && (query.contains("auto_commit=true")
+                                || request.getRequestURI().endsWith("/claims")))
+                || "AmazonSQS.ReceiveMessage".equals(request.getHeader("X-Amz-Target"))) {
             request.setAttribute(ATTRIBUTE, (BooleanSupplier) () -> isClosed(request.getCoyoteRequest()));
         }
         getNext().invoke(request, response);

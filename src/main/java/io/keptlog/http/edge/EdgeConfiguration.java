@@ -226,6 +226,13 @@ public class EdgeConfiguration implements WebMvcConfigurer {
         return new SecretUrlFilter(routes, admission, errors, times);
     }
 
+    @Bean
+    @FilterRegistration(order = Ordered.HIGHEST_PRECEDENCE)
+    SignedRequestFilter signedRequestFilter(
+            List<SignedRoute> routes, AdmissionFilter admission, ErrorAdvice errors, FastRoutes.Times times) {
+        return new SignedRequestFilter(routes, admission, errors, times);
+    }
+
     /** Filters are made early, and the other controllers need not be. */
     private static boolean hasFastRoute(@Nullable Class<?> controller) {
         return controller != null

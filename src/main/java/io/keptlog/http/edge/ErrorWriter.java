@@ -23,7 +23,14 @@ public final class ErrorWriter {
 
     private static final String OBSERVER = Observer.class.getName();
 
+    private static final String SIGNED_ROUTE = SignedRoute.class.getName();
+
     private ErrorWriter() {}
+
+    /** Lets the route write the errors of this request. */
+    static void leaveTo(SignedRoute route, HttpServletRequest request) {
+        request.setAttribute(SIGNED_ROUTE, route);
+    }
 
     public interface Observer {
         void refused(KeptlogException error);
@@ -71,6 +78,14 @@ public final class ErrorWriter {
         }
         response.resetBuffer();
         RequestId.ensure(response);
+        if (error.retryAfterSeconds() > 0) {
+            ReplyHeader.RETRY_AFTER.set(response, Integer.toString(error.retryAfterSeconds()));
+        }
+        if (request.getAttribute(SIGNED_ROUTE) instanceof SignedRoute route) {
+            route.refuse(request, response, error);
+            response.flushBuffer();
+            return;
+        }
         int status = status(error.code());
         response.setStatus(status);
         response.setContentType(MediaType.APPLICATION_JSON_VALUE);
@@ -79,9 +94,6 @@ public final class ErrorWriter {
             if (wantsBasicChallenge(request)) {
                 ReplyHeader.WWW_AUTHENTICATE.add(response, "Basic realm=\"Keptlog\", charset=\"UTF-8\"");
             }
-        }
-        if (error.retryAfterSeconds() > 0) {
-            ReplyHeader.RETRY_AFTER.set(response, Integer.toString(error.retryAfterSeconds()));
         }
         byte[] body = toJson(
                 error,

@@ -20,6 +20,8 @@ public @interface FastRoute {
         SMALL,
         MESSAGES,
         /** The handler admits the body, because the query decides how it is read. */
-        EVENTS
+        EVENTS,
+        /** The handler reads the body with {@link MessageBody#readSigned}. It must not be compressed, and the reply may be long. */
+        SIGNED
     }
 }

@@ -24,6 +24,9 @@ public final class MessageBody extends HttpServletRequestWrapper implements Clos
     /** The array of a body of unknown length grows by this factor. */
     private static final int GROWTH = 4;
 
+    /** What was parsed from such a body is part of the price of a request that waits. */
+    private static final int SMALL_BYTES = 1 << 10;
+
     private final HttpServletRequest request;
     private final HttpSettings settings;
     private final RequestBudget budget;
@@ -133,6 +136,42 @@ public final class MessageBody extends HttpServletRequestWrapper implements Clos
             lines.arrived(buffer, offset, length);
             reserve(0);
         });
+    }
+
+    /**
+     * Admits and reads the body of a {@link SignedRoute}, whose protocol sets the limit.
+     *
+     * @param write whether it counts as a produce request
+     * @throws KeptlogException PAYLOAD_TOO_LARGE, SERVER_BUSY, TOO_MANY_IN_FLIGHT_WRITES, REQUEST_TIMEOUT
+     */
+    public byte[] readSigned(long maxBytes, boolean write) throws IOException {
+        var bounds = new Bounds(
+                maxBytes,
+                BoundedRequest.BODY_GRACE_MILLIS,
+                "The body of this request can have at most " + maxBytes + " bytes.");
+        long declared = request.getContentLengthLong();
+        if (declared > maxBytes) {
+            throw bounds.tooLarge();
+        }
+        arraysBytes = RequestBudget.heldBy(Math.max(0, declared));
+        share = budget.take(userId, wantedBytes(), write);
+        var bounded = new BoundedRequest(request, new SizeAndSpeed(bounds, System::nanoTime));
+        Watch growing = (buffer, offset, length) -> {
+            decodedBytes += length;
+            arraysBytes = Math.max(arraysBytes, RequestBudget.heldBy(decodedBytes));
+            reserve(0);
+        };
+        ServletInputStream in = new BoundedRequest(bounded, growing).getInputStream();
+        // One byte more, so that the container sees the end of the body.
+        return in.readNBytes((int) (declared < 0 ? maxBytes : declared) + 1);
+    }
+
+    /** Call this before a long wait, after {@link #readSigned}. Otherwise many idle receivers would keep the memory from writers. */
+    public void releaseIfSmall() {
+        if (share != null && decodedBytes <= SMALL_BYTES) {
+            share.close();
+            share = null;
+        }
     }
 
     /** Data that cannot be compressed grows a little. */

@@ -9,7 +9,7 @@ import io.keptlog.service.groups.ClaimService.Receipt;
 import org.jspecify.annotations.Nullable;
 
 /** The receipt of a call about a claim. */
-record ReceiptReply(
+public record ReceiptReply(
         int partitionId,
         int messages,
         @Nullable Long storedOffset,
@@ -19,7 +19,7 @@ record ReceiptReply(
         int copies,
         @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Long ledgerId,
         @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Long entryId) {
-    static ReceiptReply of(Receipt receipt) {
+    public static ReceiptReply of(Receipt receipt) {
         Settled settled = receipt.settled();
         Evidence evidence = settled.evidence();
         return new ReceiptReply(
@@ -35,7 +35,7 @@ record ReceiptReply(
     }
 
     /** The same members as {@code name=value}, without those that have no value. */
-    String header() {
+    public String header() {
         return "partition_id=" + partitionId + ", messages=" + messages
                 + (storedOffset == null ? "" : ", stored_offset=" + storedOffset)
                 + ", durability=" + durability + ", stored_in=" + storedIn + ", copies=" + copies

@@ -11,14 +11,14 @@ import org.jspecify.annotations.Nullable;
  * A body of unknown length that will be flushed. If it stays short, it gets a {@code Content-Length}: as chunks, its end would take a second write
  * to the socket. For one thread, which must call {@link #finish}.
  */
-final class ShortReply extends OutputStream {
+public final class ShortReply extends OutputStream {
     private static final int SHORT_BYTES = 4 << 10;
 
     private final HttpServletResponse response;
     /** Null once it was passed on. */
     private @Nullable ByteArrayOutputStream held = new ByteArrayOutputStream(0);
 
-    ShortReply(HttpServletResponse response) {
+    public ShortReply(HttpServletResponse response) {
         this.response = response;
     }
 
@@ -37,7 +37,7 @@ final class ShortReply extends OutputStream {
         }
     }
 
-    void finish() throws IOException {
+    public void finish() throws IOException {
         if (held != null) {
             response.setContentLength(held.size());
         }

@@ -13,6 +13,7 @@ import io.keptlog.domain.catalog.InboxEntry.Settings;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
+import io.keptlog.http.ServerUrl;
 import io.keptlog.http.WireValues;
 import io.keptlog.http.codec.EventForm.Split;
 import io.keptlog.http.edge.ApiPaths;

@@ -7,6 +7,7 @@ import io.keptlog.domain.Quantities;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
+import io.keptlog.http.ServerUrl;
 import io.keptlog.http.WireValues.OptionText;
 import io.keptlog.http.edge.ApiPaths;
 import io.keptlog.http.edge.SecretRoute;
