@@ -1,13 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service;
 
+import com.github.benmanes.caffeine.cache.Cache;
+import com.github.benmanes.caffeine.cache.Caffeine;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.PartitionLogs;
+import io.keptlog.storage.carry.CarryIndex;
+import io.keptlog.storage.carry.CarryLog;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
@@ -21,10 +27,15 @@ import org.jspecify.annotations.Nullable;
  */
 public final class OpenLogs {
     private static final int RETRY_SECONDS = 1;
+    private static final int CARRY_LOG_WAIT_MILLIS = 1_000;
 
     private final PartitionLogs logs;
     /** Logs that are being created, by incarnation: as many as the running create and purge requests have partitions. */
     private final ConcurrentMap<Long, CountDownLatch> opening = new ConcurrentHashMap<>();
+
+    /** By the incarnation of the carry log. One that is in use stays, and one that was dropped is read again. */
+    private final Cache<Long, CarryIndex> carryIndexes =
+            Caffeine.newBuilder().expireAfterAccess(Duration.ofHours(1)).build();
 
     public OpenLogs(PartitionLogs logs) {
         this.logs = logs;
@@ -65,6 +76,34 @@ public final class OpenLogs {
     public @Nullable PartitionLog findNow(PartitionSpec spec) {
         PartitionLog log = logs.find(spec.ref());
         return log != null && log.spec().incarnation() == spec.incarnation() ? log : null;
+    }
+
+    /**
+     * What was carried out of this partition up to now.
+     *
+     * @return null if nothing ever was
+     * @throws KeptlogException that cannot be found out now
+     */
+    public @Nullable CarryLog carryLog(Catalog catalog, PartitionSpec partition) {
+        PartitionSpec spec = catalog.state().findCarryLog(partition);
+        if (spec == null) {
+            spec = catalog.latest().findCarryLog(partition);
+        }
+        if (spec == null && catalog.damage() != null) {
+            throw new KeptlogException(
+                    ErrorCode.CATALOG_FENCED, "The catalog is damaged, so deleted messages may have been carried.");
+        }
+        if (spec == null) {
+            return null;
+        }
+        PartitionLog log = find(spec, Deadline.inMillis(CARRY_LOG_WAIT_MILLIS), ErrorCode.TRANSIENT_NOT_ACCEPTED);
+        if (log == null) {
+            throw KeptlogException.retryable(
+                    ErrorCode.TRANSIENT_NOT_ACCEPTED,
+                    "Partition " + spec.ref() + ", which has the carried messages of waiting jobs, is not open.",
+                    RETRY_SECONDS);
+        }
+        return new CarryLog(log, carryIndexes.get(spec.incarnation(), incarnation -> new CarryIndex()));
     }
 
     /** Null if the log is not open, or too damaged to be opened. */

@@ -89,6 +89,7 @@ public final class CatalogJson {
         @JsonSubTypes.Type(value = CatalogChange.TopicsPurged.class, name = "topics_purged"),
         @JsonSubTypes.Type(value = CatalogChange.PartitionsAdded.class, name = "partitions_added"),
         @JsonSubTypes.Type(value = CatalogChange.PartitionsRemoved.class, name = "partitions_removed"),
+        @JsonSubTypes.Type(value = CatalogChange.CarryLogAdded.class, name = "carry_log_added"),
         @JsonSubTypes.Type(value = CatalogChange.GroupCreated.class, name = "group_created"),
         @JsonSubTypes.Type(value = CatalogChange.GroupUpdated.class, name = "group_updated"),
         @JsonSubTypes.Type(value = CatalogChange.GroupDeleted.class, name = "group_deleted"),
@@ -119,6 +120,7 @@ public final class CatalogJson {
                 .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
                 .addMixIn(CatalogChange.class, CatalogTypes.class)
                 .addMixIn(TopicEntry.class, StoredTopic.Converted.class)
+                .addMixIn(TopicEntry.PartitionEntry.class, StoredPartition.Converted.class)
                 .addMixIn(GroupEntry.class, StoredGroup.Converted.class)
                 .build();
 

@@ -16,6 +16,11 @@ import org.jspecify.annotations.Nullable;
 public interface PartitionLog {
     PartitionSpec spec();
 
+    /** False on a broker that does not own the partition. Background work that one server should do is left to the owner. */
+    default boolean isOwnedHere() {
+        return true;
+    }
+
     /**
      * Appends a batch. Wait on the result until the batch is as durable as you need.
      *

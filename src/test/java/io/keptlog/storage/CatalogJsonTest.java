@@ -69,6 +69,8 @@ class CatalogJsonTest {
                 new CatalogChange.TopicCreated(0, 0, 1, "t", OPTIONS, partitions),
                 new CatalogChange.TopicUpdated(0, 0, "t2", OPTIONS),
                 new CatalogChange.PartitionsAdded(0, 0, List.of(new PartitionEntry(2, 9, 5))),
+                new CatalogChange.CarryLogAdded(0, 0, 0, 61),
+                new CatalogChange.CarryLogAdded(0, 0, 2, -62),
                 new CatalogChange.PartitionsRemoved(0, 0, 1),
                 new CatalogChange.GroupCreated(0, 0, new GroupEntry(0, 7, "g")),
                 new CatalogChange.GroupUpdated(
@@ -126,6 +128,12 @@ class CatalogJsonTest {
         assertThat(new String(CatalogJson.Mapper.write(topic), UTF_8))
                 .startsWith("{\"streamId\":0,\"id\":1,\"createdAtMicros\":2,\"name\":\"t\",\"options\":{")
                 .endsWith("\"partitions\":[],\"nextGroupId\":0,\"groups\":{}}");
+    }
+
+    @Test
+    void aPartitionWithoutACarryLogIsStoredAsEarlierBrokersReadIt() {
+        assertThat(new String(CatalogJson.Mapper.write(new PartitionEntry(2, 9, 5)), UTF_8))
+                .isEqualTo("{\"id\":2,\"createdAtMicros\":9,\"incarnation\":5}");
     }
 
     @Test

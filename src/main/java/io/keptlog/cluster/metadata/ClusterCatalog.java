@@ -255,6 +255,7 @@ public final class ClusterCatalog implements Catalog {
                 switch (change) {
                     case CatalogChange.TopicCreated topic -> topic.partitions().size();
                     case CatalogChange.PartitionsAdded more -> more.partitions().size();
+                    case CatalogChange.CarryLogAdded one -> 1;
                     default -> 0;
                 };
         if (added == 0) {
@@ -263,7 +264,7 @@ public final class ClusterCatalog implements Catalog {
         long all = added
                 + state.streams().values().stream()
                         .flatMap(stream -> stream.topics().values().stream())
-                        .mapToLong(topic -> topic.partitions().size())
+                        .mapToLong(topic -> topic.storedSpecs().size())
                         .sum();
         long max = partitionsMax.getAsLong();
         if (all > max) {

@@ -69,6 +69,11 @@ public final class ForwardingLog implements PartitionLog, LedgerSyncTarget {
         return spec;
     }
 
+    @Override
+    public boolean isOwnedHere() {
+        return ownership.find(spec) != null;
+    }
+
     /** Only a restore takes acknowledged messages back in a cluster. */
     @Override
     public Slice.@Nullable Gap cutSince(long epoch, long offset) {

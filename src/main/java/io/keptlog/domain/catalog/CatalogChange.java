@@ -43,6 +43,8 @@ public sealed interface CatalogChange {
     /** Removes the last {@code count} partitions. */
     record PartitionsRemoved(int streamId, int topicId, int count) implements CatalogChange {}
 
+    record CarryLogAdded(int streamId, int topicId, int partitionId, long incarnation) implements CatalogChange {}
+
     record GroupCreated(int streamId, int topicId, GroupEntry group) implements CatalogChange {}
 
     record GroupUpdated(int streamId, int topicId, GroupEntry group) implements CatalogChange {}

@@ -95,12 +95,25 @@ public final class CatalogState {
         return stream == null ? null : stream.topics().get(topicId);
     }
 
-    /** The partition that has this place now, with its present incarnation. */
+    /** The partition or carry log that has this place now, with its present incarnation. */
     public @Nullable PartitionSpec findPartition(PartitionRef ref) {
         TopicEntry topic = findTopic(ref.streamId(), ref.topicId());
-        return topic == null || ref.partitionId() >= topic.partitions().size()
-                ? null
-                : topic.spec(topic.partitions().get(ref.partitionId()));
+        if (topic == null || ref.visibleId() >= topic.partitions().size()) {
+            return null;
+        }
+        TopicEntry.PartitionEntry partition = topic.partitions().get(ref.visibleId());
+        return ref.isCarryLog() ? topic.carrySpec(partition) : topic.spec(partition);
+    }
+
+    /** Null if this incarnation of the partition has none, or is gone. */
+    public @Nullable PartitionSpec findCarryLog(PartitionSpec partition) {
+        return has(partition) ? findPartition(partition.ref().carryLog()) : null;
+    }
+
+    /** False once it was deleted or purged. */
+    public boolean has(PartitionSpec partition) {
+        PartitionSpec present = findPartition(partition.ref());
+        return present != null && present.incarnation() == partition.incarnation();
     }
 
     public CatalogState apply(CatalogChange change) {
@@ -130,6 +143,12 @@ public final class CatalogState {
                 yield put(topic.with(all));
             }
             case CatalogChange.PartitionsRemoved c -> removePartitions(topic(c.streamId(), c.topicId()), c.count());
+            case CatalogChange.CarryLogAdded c -> {
+                TopicEntry topic = topic(c.streamId(), c.topicId());
+                var all = new ArrayList<>(topic.partitions());
+                all.set(c.partitionId(), all.get(c.partitionId()).withCarryLog(c.incarnation()));
+                yield put(topic.with(all));
+            }
             case CatalogChange.GroupCreated c -> put(
                     topic(c.streamId(), c.topicId()).with(c.group()));
             case CatalogChange.GroupUpdated c -> put(
@@ -264,12 +283,14 @@ public final class CatalogState {
         if (kept < 0) {
             throw new IllegalStateException("topic " + topic.id() + " has fewer than " + count + " partitions");
         }
-        List<Tombstone> all = tombstones(topic);
-        return put(topic.with(topic.partitions().subList(0, kept)), all.subList(kept, all.size()));
+        List<Tombstone> gone = tombstones(topic).stream()
+                .filter(one -> one.ref().visibleId() >= kept)
+                .toList();
+        return put(topic.with(topic.partitions().subList(0, kept)), gone);
     }
 
     private static List<Tombstone> tombstones(TopicEntry topic) {
-        return topic.specs().stream()
+        return topic.storedSpecs().stream()
                 .map(s -> new Tombstone(s.ref(), s.incarnation()))
                 .toList();
     }

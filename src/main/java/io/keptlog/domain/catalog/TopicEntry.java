@@ -12,11 +12,14 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** A topic with its consumer groups, its inboxes by name, and its partitions, which are numbered from 0 without gaps. */
 public record TopicEntry(
@@ -29,6 +32,13 @@ public record TopicEntry(
         int nextGroupId,
         SortedMap<Integer, GroupEntry> groups,
         SortedMap<String, InboxEntry> inboxes) {
+    private static final LogOptions CARRY_LOG = new LogOptions(
+            64 << 20,
+            Durability.REPLICATED,
+            Limits.MESSAGES_REQUIRED_TO_SAVE_DEFAULT,
+            Limits.SIZE_REQUIRED_TO_SAVE_DEFAULT_BYTES,
+            false);
+
     public TopicEntry {
         partitions = List.copyOf(partitions);
         groups = Collections.unmodifiableSortedMap(new TreeMap<>(groups));
@@ -48,6 +58,25 @@ public record TopicEntry(
 
     public List<PartitionSpec> specs() {
         return partitions.stream().map(this::spec).toList();
+    }
+
+    /** Null until something is carried out of the partition. Its writer waits for each fsync that it needs. */
+    public @Nullable PartitionSpec carrySpec(PartitionEntry partition) {
+        return partition.hasCarryLog()
+                ? new PartitionSpec(
+                        new PartitionRef(streamId, id, partition.id()).carryLog(),
+                        partition.carryIncarnation(),
+                        CARRY_LOG)
+                : null;
+    }
+
+    public List<PartitionSpec> carrySpecs() {
+        return partitions.stream().map(this::carrySpec).filter(Objects::nonNull).toList();
+    }
+
+    /** Every log that the stores keep for this topic: its partitions, and then their carry logs. */
+    public List<PartitionSpec> storedSpecs() {
+        return Stream.concat(specs().stream(), carrySpecs().stream()).toList();
     }
 
     TopicEntry with(String newName, TopicOptions newOptions) {
@@ -100,8 +129,24 @@ public record TopicEntry(
         }
     }
 
-    /** The current incarnation of a partition. */
-    public record PartitionEntry(int id, long createdAtMicros, long incarnation) {}
+    /**
+     * The current incarnation of a partition.
+     *
+     * @param carryIncarnation that of its carry log; 0 if it has none
+     */
+    public record PartitionEntry(int id, long createdAtMicros, long incarnation, long carryIncarnation) {
+        public PartitionEntry(int id, long createdAtMicros, long incarnation) {
+            this(id, createdAtMicros, incarnation, 0);
+        }
+
+        public boolean hasCarryLog() {
+            return carryIncarnation != 0;
+        }
+
+        public PartitionEntry withCarryLog(long newIncarnation) {
+            return new PartitionEntry(id, createdAtMicros, incarnation, newIncarnation);
+        }
+    }
 
     /**
      * The options of a topic.

@@ -193,13 +193,21 @@ public final class BatchBuilder implements AutoCloseable {
      * @param position of its record, counted from the first one
      */
     public void copy(MessageBatch from, int position) {
+        copy(from.bytes(), from.bodyOffset() + position);
+    }
+
+    /** Adds a stored record as it is. */
+    public void copy(byte[] stored) {
+        copy(stored, 0);
+    }
+
+    private void copy(byte[] from, int start) {
         if (record >= 0) {
             throw new IllegalStateException("the previous message has not ended");
         }
-        int start = from.bodyOffset() + position;
-        int length = LittleEndian.getInt(from.bytes(), start + RecordLayout.LENGTH);
+        int length = LittleEndian.getInt(from, start + RecordLayout.LENGTH);
         reserve(length);
-        System.arraycopy(from.bytes(), start, bytes, end, length);
+        System.arraycopy(from, start, bytes, end, length);
         end += length;
         completedEnd = end;
         count++;

@@ -4,6 +4,7 @@ package io.keptlog.service.catalog;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
@@ -16,6 +17,7 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiFunction;
@@ -122,6 +124,29 @@ public final class PartitionCreator {
         }
     }
 
+    /** Gives the partition a carry log, unless it has one. Fails like {@link #create}, and with PARTITION_NOT_FOUND. */
+    public void addCarryLog(PartitionSpec partition) {
+        PartitionRef ref = partition.ref();
+        try {
+            create((state, incarnations) -> {
+                TopicEntry topic = state.findTopic(ref.streamId(), ref.topicId());
+                if (topic == null || !state.has(partition) || state.findCarryLog(partition) != null) {
+                    throw new KeptlogException(
+                            ErrorCode.PARTITION_NOT_FOUND, "Partition " + ref + " was deleted or purged.");
+                }
+                PartitionEntry entry = topic.partitions().get(ref.partitionId()).withCarryLog(incarnations.next());
+                return new Creation<>(
+                        new CatalogChange.CarryLogAdded(
+                                ref.streamId(), ref.topicId(), ref.partitionId(), entry.carryIncarnation()),
+                        List.of(Objects.requireNonNull(topic.carrySpec(entry))));
+            });
+        } catch (KeptlogException e) {
+            if (e.code() != ErrorCode.PARTITION_NOT_FOUND || catalog.state().findCarryLog(partition) == null) {
+                throw e;
+            }
+        }
+    }
+
     private void prepare(List<PartitionSpec> specs, Deadline deadline) {
         for (int i = 0; i < specs.size(); i++) {
             if (deadline.passed()) {
@@ -211,8 +236,6 @@ public final class PartitionCreator {
     }
 
     private boolean isInCatalog(PartitionSpec spec) {
-        TopicEntry topic =
-                catalog.state().findTopic(spec.ref().streamId(), spec.ref().topicId());
-        return topic != null && topic.partitions().stream().anyMatch(p -> p.incarnation() == spec.incarnation());
+        return catalog.state().has(spec);
     }
 }

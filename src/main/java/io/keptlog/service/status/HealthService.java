@@ -58,8 +58,11 @@ public final class HealthService implements ExplainService.Problems {
                         "Recovery report " + kept.id() + ", " + kept.report().detail()));
         reports.getOrDefault(0L, List.of())
                 .forEach(kept -> afterRestore(kept, topic).ifPresent(problems::add));
-        for (PartitionSpec spec : topic.specs()) {
-            String partition = "Partition " + spec.ref().partitionId();
+        for (PartitionSpec spec : topic.storedSpecs()) {
+            String partition = "Partition " + spec.ref().partitionId()
+                    + (spec.ref().isCarryLog()
+                            ? " (the carried jobs of partition " + spec.ref().visibleId() + ")"
+                            : "");
             var open = reports.getOrDefault(spec.incarnation(), List.of());
             faults.getOrDefault("partition " + spec.ref(), List.of()).stream()
                     .filter(fault -> open.stream()

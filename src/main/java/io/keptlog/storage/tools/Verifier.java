@@ -216,7 +216,7 @@ public final class Verifier {
         if (catalog != null) {
             catalog.streams().values().stream()
                     .flatMap(stream -> stream.topics().values().stream())
-                    .flatMap(topic -> topic.specs().stream())
+                    .flatMap(topic -> topic.storedSpecs().stream())
                     .forEach(spec -> specs.put(spec.ref(), spec));
         }
         for (Map.Entry<PartitionRef, Path> one : found.entrySet()) {

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.storage;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonPropertyOrder;
+import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.annotation.JsonDeserialize;
+import tools.jackson.databind.annotation.JsonSerialize;
+import tools.jackson.databind.util.StdConverter;
+
+/** A partition in the catalog's JSON. The carry log is left out until it has one, so that it stays as earlier formats have it. */
+@JsonInclude(JsonInclude.Include.NON_NULL)
+@JsonPropertyOrder({"id", "createdAtMicros", "incarnation"})
+final class StoredPartition {
+    private @Nullable Integer id;
+    private @Nullable Long createdAtMicros;
+    private @Nullable Long incarnation;
+    private @Nullable Long carryIncarnation;
+
+    @JsonSerialize(converter = Write.class)
+    @JsonDeserialize(converter = Read.class)
+    interface Converted {}
+
+    static final class Write extends StdConverter<PartitionEntry, StoredPartition> {
+        @Override
+        public StoredPartition convert(PartitionEntry partition) {
+            var stored = new StoredPartition();
+            stored.id = partition.id();
+            stored.createdAtMicros = partition.createdAtMicros();
+            stored.incarnation = partition.incarnation();
+            stored.carryIncarnation = partition.hasCarryLog() ? Long.valueOf(partition.carryIncarnation()) : null;
+            return stored;
+        }
+    }
+
+    static final class Read extends StdConverter<StoredPartition, PartitionEntry> {
+        @Override
+        public PartitionEntry convert(StoredPartition stored) {
+            if (stored.id == null || stored.createdAtMicros == null || stored.incarnation == null) {
+                throw new IllegalArgumentException("a partition lacks its id, its time of creation or its incarnation");
+            }
+            return new PartitionEntry(
+                    stored.id,
+                    stored.createdAtMicros,
+                    stored.incarnation,
+                    Objects.requireNonNullElse(stored.carryIncarnation, 0L));
+        }
+    }
+}

@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.storage.carry;
+
+import com.google.common.collect.Range;
+import com.google.common.collect.RangeMap;
+import com.google.common.collect.TreeRangeMap;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability.Visibility;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.message.RecordReader;
+import io.keptlog.domain.message.Slice;
+import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.PartitionLog.LogStatus;
+import java.util.Map;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Which batch of a carry log has which offsets of its partition. It is derived from the log alone, by each server that needs it, and has one entry for a
+ * batch, not for a message. A position is an offset in the carry log. Thread-safe.
+ */
+public final class CarryIndex {
+    /** Held while the log is read. The monitor guards the fields. */
+    private final ReentrantLock reading = new ReentrantLock();
+
+    private final RangeMap<Long, Long> positions = TreeRangeMap.create();
+    private long firstPosition;
+    private long endPosition;
+    /** The last position that could not be read; -1 if there is none. */
+    private long damagedPosition = -1;
+
+    /** The batch at this position counts for these offsets. */
+    record Span(long fromOffset, long toOffset, long position) {}
+
+    /** Reads the directories that are new. After a failure, the next call goes on where this one has stopped. */
+    void catchUp(PartitionLog log, Deadline deadline) {
+        if (!deadline.tryLock(reading)) {
+            throw stillReading();
+        }
+        try {
+            LogStatus status = log.status();
+            keepOnly(status.firstOffset(), status.endOffset());
+            for (long at = endPosition(); at < status.endOffset(); at = endPosition()) {
+                readAt(log, at);
+                if (deadline.passed() && endPosition() < status.endOffset()) {
+                    throw stillReading();
+                }
+            }
+            if (status.state() == LogStatus.State.DAMAGED) {
+                skipDamage(status.endOffset(), status.endOffset());
+            }
+        } finally {
+            reading.unlock();
+        }
+    }
+
+    private static KeptlogException stillReading() {
+        return KeptlogException.retryable(
+                ErrorCode.TRANSIENT_NOT_ACCEPTED,
+                "The server is still reading the list of carried messages. Nothing was changed.",
+                1);
+    }
+
+    private void readAt(PartitionLog log, long position) {
+        try (Slice slice = log.read(position, 1, 1, Visibility.TOPIC)) {
+            if (slice.count() == 0 && slice.nextOffset() <= position) {
+                throw stillReading();
+            }
+            var message =
+                    slice.count() == 0 ? null : new RecordReader(slice.runs().getFirst());
+            BatchDirectory directory = message != null && message.next()
+                    ? BatchDirectory.read(message, log.spec().incarnation())
+                    : null;
+            add(slice.startOffset(), directory, slice.nextOffset());
+        } catch (KeptlogException e) {
+            if (e.code() != ErrorCode.PARTITION_DAMAGED) {
+                throw e;
+            }
+            skipDamage(
+                    position,
+                    e.details().get("to_offset") instanceof Long to ? Math.max(to, position + 1) : position + 1);
+        }
+    }
+
+    private synchronized void add(long position, @Nullable BatchDirectory directory, long next) {
+        endPosition = next;
+        if (directory != null) {
+            Range<Long> range = Range.closedOpen(directory.fromOffset(), directory.toOffset());
+            if (directory.entries().isEmpty()) {
+                positions.remove(range);
+            } else {
+                positions.put(range, position);
+            }
+            endPosition += directory.entries().size();
+        }
+    }
+
+    private synchronized void skipDamage(long position, long next) {
+        damagedPosition = position;
+        endPosition = next;
+    }
+
+    private synchronized void keepOnly(long first, long end) {
+        if (end < endPosition) {
+            // The log has lost its end, and other batches will get those positions.
+            positions.clear();
+            endPosition = first;
+            damagedPosition = -1;
+        }
+        if (first > firstPosition) {
+            positions.asMapOfRanges().values().removeIf(position -> position < first);
+            firstPosition = first;
+        }
+        endPosition = Math.max(endPosition, first);
+    }
+
+    synchronized long endPosition() {
+        return endPosition;
+    }
+
+    /** Whether a batch could not be read, so that any message may be missing here. */
+    synchronized boolean isDamaged() {
+        return damagedPosition >= firstPosition;
+    }
+
+    /** The first batch that counts for some of these offsets, and for which of them. */
+    synchronized @Nullable Span first(long fromOffset, long toOffset) {
+        var spans = within(fromOffset, toOffset).entrySet().iterator();
+        if (!spans.hasNext()) {
+            return null;
+        }
+        Map.Entry<Range<Long>, Long> span = spans.next();
+        return new Span(span.getKey().lowerEndpoint(), span.getKey().upperEndpoint(), span.getValue());
+    }
+
+    /** The lowest of these offsets whose batch lies at or after the position; {@code toOffset} if there is none. */
+    synchronized long firstWrittenSince(long position, long fromOffset, long toOffset) {
+        for (Map.Entry<Range<Long>, Long> span : within(fromOffset, toOffset).entrySet()) {
+            if (span.getValue() >= position) {
+                return span.getKey().lowerEndpoint();
+            }
+        }
+        return toOffset;
+    }
+
+    /** No batch before this position counts any more. */
+    synchronized long firstUsedPosition() {
+        return positions.asMapOfRanges().values().stream().reduce(endPosition, Math::min);
+    }
+
+    private Map<Range<Long>, Long> within(long fromOffset, long toOffset) {
+        return fromOffset >= toOffset
+                ? Map.of()
+                : positions.subRangeMap(Range.closedOpen(fromOffset, toOffset)).asMapOfRanges();
+    }
+}
