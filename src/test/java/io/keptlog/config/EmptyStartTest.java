@@ -10,6 +10,7 @@ import io.keptlog.cli.Commands;
 import io.keptlog.config.KeptlogProperties.Archiving.OnEmpty;
 import io.keptlog.domain.Durability;
 import io.keptlog.storage.StoreNode;
+import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.system.harness.Await;
@@ -27,6 +28,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 
@@ -103,6 +106,33 @@ class EmptyStartTest {
 
         assertThatThrownBy(() -> start(OnEmpty.REFUSE)).hasMessageContaining("is new");
         start(OnEmpty.RESTORE);
+        requireRestored();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"epoch", "format.new", "format.tmp", "reserve", "secret/jwt.key"})
+    void whateverAKilledFirstStartHasLeftIsRestoredOver(String left) throws IOException {
+        backUp();
+        Files.createDirectories(data.resolve(left).getParent());
+        Files.createFile(data.resolve("lock"));
+        Files.write(data.resolve(left), new byte[7]);
+
+        assertThatThrownBy(() -> start(OnEmpty.REFUSE)).hasMessageContaining("is new");
+        start(OnEmpty.RESTORE);
+        requireRestored();
+    }
+
+    @Test
+    void theEpochOfKilledFirstStartsGivesWayToThatOfTheRestore() throws IOException {
+        backUp();
+        DataDirectory.open(FileLayer.system(), data, InstantSource.system()).close();
+        Files.delete(data.resolve("format"));
+
+        start(OnEmpty.RESTORE);
+        try (var restored = DataDirectory.open(FileLayer.system(), data, InstantSource.system())) {
+            assertThat(restored.epoch()).isGreaterThan(2);
+            assertThat(restored.damage()).isEmpty();
+        }
         requireRestored();
     }
 

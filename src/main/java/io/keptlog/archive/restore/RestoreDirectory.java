@@ -8,6 +8,7 @@ import io.keptlog.archive.format.Manifest;
 import io.keptlog.archive.format.ManifestChange;
 import io.keptlog.archive.store.ObjectStore;
 import io.keptlog.storage.file.ChecksummedFile;
+import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.DurableFiles;
 import io.keptlog.storage.file.FileLayer;
 import java.io.Closeable;
@@ -36,7 +37,6 @@ final class RestoreDirectory implements Closeable {
     private static final String LOCK = "lock";
     private static final String FORMAT = "format";
     private static final String FOLLOWED = "followed";
-    private static final Set<String> ALLOWED = Set.of(WORK, LOCK, "lost+found", "hs_err.log");
     private static final int NOTE_MAX_BYTES = 64 << 20;
     private static final int HASH_BYTES = 32;
 
@@ -60,7 +60,9 @@ final class RestoreDirectory implements Closeable {
         }
         if (files.exists(root) && !files.exists(root.resolve(WORK).resolve("done"))) {
             for (Path entry : files.list(root)) {
-                if (!ALLOWED.contains(name(entry))) {
+                // Where the restore makes a file of the same name, finish replaces the one that a killed first start
+                // has left.
+                if (!name(entry).equals(WORK) && !DataDirectory.isOfFirstStart(entry)) {
                     throw new IOException(root + " is not empty: it contains " + name(entry)
                             + ". A restore needs a new or empty directory.");
                 }

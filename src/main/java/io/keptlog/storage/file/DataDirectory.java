@@ -72,8 +72,12 @@ public final class DataDirectory implements AutoCloseable {
     public static boolean isUnused(FileLayer files, Path directory) throws IOException {
         return !files.exists(directory)
                 || (files.isDirectory(directory)
-                        && files.list(directory).stream()
-                                .allMatch(path -> OF_FIRST_START.contains(String.valueOf(path.getFileName()))));
+                        && files.list(directory).stream().allMatch(DataDirectory::isOfFirstStart));
+    }
+
+    /** Whether a directory that no server has used may contain this entry. */
+    public static boolean isOfFirstStart(Path entry) {
+        return OF_FIRST_START.contains(String.valueOf(entry.getFileName()));
     }
 
     private static DataDirectory opened(DataDirectory data, InstantSource clock) throws IOException {
@@ -135,7 +139,7 @@ public final class DataDirectory implements AutoCloseable {
                 throw new DataDirectoryException("data directory " + root + " has a standby or an unfinished restore;"
                         + " finish it with 'keptlog restore' (docs/backup.md)");
             }
-            if (!OF_FIRST_START.contains(name)) {
+            if (!isOfFirstStart(path)) {
                 throw new DataDirectoryException("data directory " + root + " has no format file but contains " + name
                         + "; it is not a data directory, or its format file was lost");
             }
