@@ -22,6 +22,7 @@ if [ ! -x "$out/venv/bin/pip" ]; then
 fi
 "$out/venv/bin/pip" install -q --disable-pip-version-check -r checks/contract-requirements.txt || {
     echo "The contract was not tried: its tools cannot be installed from PyPI."
+    [ -z "${FAIL_ON_SKIP:-}" ] || exit 1
     exit 0
 }
 [ "$what" != install ] || exit 0

@@ -30,6 +30,7 @@ if { [ -x "$out/venv/bin/pip" ] || python3 -m venv "$out/venv"; } \
     older=("$out/venv/bin/python" checks/iggy/older.py)
 else
     echo "skipped: the Python client (0.9) was not tried, because it cannot be installed from PyPI."
+    [ -z "${FAIL_ON_SKIP:-}" ] || exit 1
 fi
 [ ${#newer[@]} -gt 0 ] || [ ${#older[@]} -gt 0 ] || exit 0
 

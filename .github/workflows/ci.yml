@@ -5,6 +5,8 @@ on:
   push:
     branches: [main]
   pull_request:
+  # A release waits for it.
+  workflow_call:
 
 permissions:
   contents: read
@@ -33,6 +35,10 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
+      # For the servers that Debian does not have, such as MinIO and Garage.
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
       - name: Run all checks
         run: |
           git config --global --add safe.directory '*'
