@@ -6,7 +6,9 @@ public enum Format {
     /** Data directory 2: records have attributes, frames have idempotency keys and compression, and groups have options and claims. */
     EVENTS(3),
     /** Data directory 3: events have a time of delivery, groups have parked jobs, and topics have inboxes. */
-    JOBS(4);
+    JOBS(4),
+    /** Data directory 4: groups can be queues, users have access keys, and waiting jobs outlive their segments. */
+    QUEUES(5);
 
     private final int catalogVersion;
 

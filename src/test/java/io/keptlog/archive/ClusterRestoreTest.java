@@ -483,9 +483,9 @@ class ClusterRestoreTest {
             process.endSession();
             if (writer.isReserved()) {
                 assertThatThrownBy(() ->
-                                new ClusterCatalog(metadata, InstantSource.system(), QuorumPolicy.DEFAULT, () -> {}, 3))
+                                new ClusterCatalog(metadata, InstantSource.system(), QuorumPolicy.DEFAULT, () -> {}, 4))
                         .as("the catalog of the last release")
-                        .hasMessageContaining("has format 4");
+                        .hasMessageContaining("has format 5");
                 assertThatThrownBy(() -> cluster.startBroker("early", null)).hasMessageContaining("unfinished restore");
             }
         }

@@ -19,8 +19,8 @@ import java.util.regex.Pattern;
  * sorted. A part that is named here but missing was lost, which differs from a first start.
  */
 final class FormatFile {
-    /** With 2, records have attributes, and frames have idempotency keys. With 3, events have a time of delivery, groups have parked jobs, and topics have inboxes. */
-    static final int VERSION = 3;
+    /** {@code storage.Format} says what each version adds. */
+    static final int VERSION = 4;
     /** Everything in this version and the later ones is valid in the newest one, so only the number has to change. */
     private static final int OLDEST_VERSION = 1;
 

@@ -415,7 +415,7 @@ class ClusterCatalogTest {
 
         upgraded.raiseFormat(CatalogValues.FORMAT);
         assertThat(Format.values()).allMatch(upgraded::uses);
-        assertThatThrownBy(() -> catalog(metadata, 3)).hasMessageContaining("format 4");
+        assertThatThrownBy(() -> catalog(metadata, 4)).hasMessageContaining("format 5");
     }
 
     @Test
