@@ -294,6 +294,7 @@ final class LedgerAppender implements AddEntryCallback {
                 }
                 long time = appendTimeMicros();
                 if (batch.isRepeatable()) {
+                    submittedProducers.checkFence(batch, nowMicros());
                     ProducerVerdict verdict =
                             (key == null ? submittedProducers : confirmedProducers).decide(batch, nowMicros());
                     if (!verdict.isNew()) {

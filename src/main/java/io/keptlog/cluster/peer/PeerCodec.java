@@ -78,12 +78,11 @@ final class PeerCodec {
                 .setCount(batch.count())
                 .setRecordsCrc(batch.bodyCrc())
                 .setRecords(UnsafeByteOperations.unsafeWrap(batch.bytes(), batch.bodyOffset(), batch.bodyLength()));
-        ProducerStamp stamp = batch.producer();
-        if (stamp != null) {
-            request.setProducer(Producer.newBuilder()
-                    .setId(stamp.producerId())
-                    .setEpoch(stamp.epoch())
-                    .setSequence(stamp.sequence()));
+        if (batch.producer() != null) {
+            request.setProducer(producer(batch.producer()));
+        }
+        if (batch.fence() != null) {
+            request.setFence(producer(batch.fence()));
         }
         IdempotencyKey key = batch.idempotencyKey();
         if (key != null) {
@@ -102,6 +101,17 @@ final class PeerCodec {
         return request.build();
     }
 
+    private static Producer.Builder producer(ProducerStamp stamp) {
+        return Producer.newBuilder()
+                .setId(stamp.producerId())
+                .setEpoch(stamp.epoch())
+                .setSequence(stamp.sequence());
+    }
+
+    private static ProducerStamp stamp(Producer producer) {
+        return new ProducerStamp(producer.getId(), producer.getEpoch(), producer.getSequence());
+    }
+
     /** @throws KeptlogException TRANSIENT_NOT_ACCEPTED: the records don't match their checksum */
     static MessageBatch batch(AppendRequest request) {
         byte[] records = request.getRecords().toByteArray();
@@ -113,7 +123,6 @@ final class PeerCodec {
                     "The batch was damaged on its way between two brokers; nothing was stored.",
                     1);
         }
-        Producer producer = request.getProducer();
         Once once = request.getOnce();
         return new MessageBatch(
                 records,
@@ -121,16 +130,15 @@ final class PeerCodec {
                 records.length,
                 request.getCount(),
                 request.getRecordsCrc(),
-                request.hasProducer()
-                        ? new ProducerStamp(producer.getId(), producer.getEpoch(), producer.getSequence())
-                        : null,
+                request.hasProducer() ? stamp(request.getProducer()) : null,
                 request.hasExpectedOffset() ? request.getExpectedOffset() : MessageBatch.ANY_OFFSET,
                 request.hasOnce()
                         ? new IdempotencyKey(once.getHigh(), once.getLow(), once.getBodyHash(), once.getWindowSeconds())
                         : null,
                 request.getCompression().isEmpty()
                         ? StoredCompression.NONE
-                        : StoredCompression.valueOf(request.getCompression()));
+                        : StoredCompression.valueOf(request.getCompression()),
+                request.hasFence() ? stamp(request.getFence()) : null);
     }
 
     /** The reply uses the slice's memory, so close the slice only after it has been sent. */

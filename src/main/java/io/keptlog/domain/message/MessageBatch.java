@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  * @param expectedOffset the only offset at which the batch may be stored, {@link #ANY_OFFSET}, {@link #ONLY_WHOLE} or {@link #ONLY_FOLLOWING}
  * @param idempotencyKey never together with a producer, because a frame has room for one of them
  * @param compression how the store is to compress the records
+ * @param fence for a batch with an idempotency key: the producer that sends it, whose epoch the log checks but does not store
  */
 public record MessageBatch(
         byte[] bytes,
@@ -34,7 +35,8 @@ public record MessageBatch(
         @Nullable ProducerStamp producer,
         long expectedOffset,
         @Nullable IdempotencyKey idempotencyKey,
-        StoredCompression compression) {
+        StoredCompression compression,
+        @Nullable ProducerStamp fence) {
     public static final long ANY_OFFSET = -1;
     /** Any offset, but a batch whose first messages are already stored is refused instead of being cut; see {@link #without}. */
     public static final long ONLY_WHOLE = -2;
@@ -61,14 +63,42 @@ public record MessageBatch(
             int count,
             int bodyCrc,
             @Nullable ProducerStamp producer,
+            long expectedOffset,
+            @Nullable IdempotencyKey idempotencyKey,
+            StoredCompression compression) {
+        this(
+                bytes,
+                bodyOffset,
+                bodyLength,
+                count,
+                bodyCrc,
+                producer,
+                expectedOffset,
+                idempotencyKey,
+                compression,
+                null);
+    }
+
+    public MessageBatch(
+            byte[] bytes,
+            int bodyOffset,
+            int bodyLength,
+            int count,
+            int bodyCrc,
+            @Nullable ProducerStamp producer,
             long expectedOffset) {
         this(bytes, bodyOffset, bodyLength, count, bodyCrc, producer, expectedOffset, null, StoredCompression.NONE);
     }
 
     /** The same messages, to be stored only if the partition has no batch with this key. */
     public MessageBatch once(IdempotencyKey key) {
+        return once(key, null);
+    }
+
+    /** The same, and only if the sender has not begun a newer epoch. */
+    public MessageBatch once(IdempotencyKey key, @Nullable ProducerStamp sender) {
         return new MessageBatch(
-                bytes, bodyOffset, bodyLength, count, bodyCrc, producer, expectedOffset, key, compression);
+                bytes, bodyOffset, bodyLength, count, bodyCrc, producer, expectedOffset, key, compression, sender);
     }
 
     /** The same messages with the stamp of an idempotent producer. */
@@ -88,7 +118,7 @@ public record MessageBatch(
     /** The same messages, to be stored only if the first of them gets this offset. */
     public MessageBatch at(long offset) {
         return new MessageBatch(
-                bytes, bodyOffset, bodyLength, count, bodyCrc, producer, offset, idempotencyKey, compression);
+                bytes, bodyOffset, bodyLength, count, bodyCrc, producer, offset, idempotencyKey, compression, fence);
     }
 
     /** Whether the log must check that it does not have these messages already. */
@@ -109,7 +139,8 @@ public record MessageBatch(
                         producer,
                         expectedOffset,
                         idempotencyKey,
-                        wanted);
+                        wanted,
+                        fence);
     }
 
     public boolean mayBeStoredAt(long offset) {

@@ -12,9 +12,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The state of one partition's idempotent producers and its {@link IdempotencyKeys}, which recognises batches that are sent again. Apart from what has expired, it depends only on the
+ * The state of one partition's idempotent producers and its {@link IdempotencyKeys}, which recognises batches that are sent again. Apart from what has expired, and from {@link #checkFence}, it depends only on the
  * batches in the log and their order, so it can be restored from the log, or from a snapshot and the frames after it.
  * <p>Not thread-safe: call it under the lock that orders the partition's appends. It changes only by {@link #applied}, after a successful
  * write, so a batch whose write failed is new when it is sent again.
@@ -27,10 +28,19 @@ public final class ProducerStates {
     /** A producer that has not appended for a week is forgotten: no client retries for that long. */
     static final int PRODUCER_EXPIRY_SECONDS = 7 * 24 * 3_600;
 
+    /** Only a producer that has given up on a message has an entry, and needs it only while a request may be delayed. */
+    private static final int UNSTORED_EPOCHS_MAX = 256;
+
     private static final long EXPIRY_MICROS = TimeUnit.SECONDS.toMicros(PRODUCER_EXPIRY_SECONDS);
 
     /** By producer ID, in the order of their last appends. */
     private final Map<Long, ProducerState> states = new LinkedHashMap<>();
+
+    /**
+     * By producer ID: the newest epoch of its batches with an idempotency key. A frame has no room for it, so a restart forgets it. Epoch 0 fences
+     * nothing and is left out.
+     */
+    private final Map<Long, Integer> unstoredEpochs = new LinkedHashMap<>();
 
     private final IdempotencyKeys keys;
 
@@ -63,6 +73,7 @@ public final class ProducerStates {
      * @throws KeptlogException SEQUENCE_GAP, PRODUCER_FENCED, IDEMPOTENCY_KEY_REUSED, TRANSIENT_NOT_ACCEPTED: the batch must not be appended
      */
     public ProducerVerdict decide(MessageBatch batch, long nowMicros) {
+        checkFence(batch, nowMicros);
         if (batch.producer() != null) {
             ProducerVerdict verdict = decide(batch.producer(), batch.count(), nowMicros);
             if (verdict.isNew() && batch.expectedOffset() == MessageBatch.ONLY_FOLLOWING) {
@@ -82,15 +93,47 @@ public final class ProducerStates {
      * @throws KeptlogException SEQUENCE_GAP, PRODUCER_FENCED: the batch must not be appended
      */
     public ProducerVerdict decide(ProducerStamp stamp, int count, long nowMicros) {
+        ProducerState known = requireNewestEpoch(stamp, nowMicros);
+        return known == null || known.epoch() != stamp.epoch()
+                ? ProducerVerdict.NEW
+                : known.decide(stamp.sequence(), count);
+    }
+
+    /**
+     * Refuses a batch with an idempotency key if its sender has begun a newer epoch, and otherwise notes its epoch. So a delayed request that the
+     * sender has given up is not stored after the sender's later messages. Does nothing for a batch without a {@link MessageBatch#fence}.
+     *
+     * @throws KeptlogException PRODUCER_FENCED
+     */
+    public void checkFence(MessageBatch batch, long nowMicros) {
+        ProducerStamp sender = batch.fence();
+        if (sender == null) {
+            return;
+        }
+        requireNewestEpoch(sender, nowMicros);
+        if (sender.epoch() != 0) {
+            unstoredEpochs.remove(sender.producerId());
+            unstoredEpochs.put(sender.producerId(), sender.epoch());
+            if (unstoredEpochs.size() > UNSTORED_EPOCHS_MAX) {
+                unstoredEpochs.remove(unstoredEpochs.keySet().iterator().next());
+            }
+        }
+    }
+
+    /** Returns the producer's state, or null if it is unknown or has expired. */
+    private @Nullable ProducerState requireNewestEpoch(ProducerStamp stamp, long nowMicros) {
+        Integer unstored = unstoredEpochs.isEmpty() ? null : unstoredEpochs.get(stamp.producerId());
+        if (unstored != null && Integer.compareUnsigned(stamp.epoch(), unstored) < 0) {
+            throw fenced(stamp, unstored);
+        }
         ProducerState known = states.get(stamp.producerId());
         if (known == null || expired(known, nowMicros)) {
-            return ProducerVerdict.NEW;
+            return null;
         }
-        int age = Integer.compareUnsigned(stamp.epoch(), known.epoch());
-        if (age < 0) {
-            throw fenced(stamp, known);
+        if (Integer.compareUnsigned(stamp.epoch(), known.epoch()) < 0) {
+            throw fenced(stamp, known.epoch());
         }
-        return age > 0 ? ProducerVerdict.NEW : known.decide(stamp.sequence(), count);
+        return known;
     }
 
     private void requireKnown(ProducerStamp stamp, long nowMicros) {
@@ -157,14 +200,14 @@ public final class ProducerStates {
         return nowMicros - state.lastAppendMicros() > EXPIRY_MICROS;
     }
 
-    private static KeptlogException fenced(ProducerStamp stamp, ProducerState known) {
+    private static KeptlogException fenced(ProducerStamp stamp, int currentEpoch) {
         return new KeptlogException(
                         ErrorCode.PRODUCER_FENCED,
                         "Epoch " + Integer.toUnsignedString(stamp.epoch()) + " of producer "
                                 + Long.toUnsignedString(stamp.producerId())
                                 + " is outdated, because the producer has already used epoch "
-                                + Integer.toUnsignedString(known.epoch()) + ". Nothing was stored.",
+                                + Integer.toUnsignedString(currentEpoch) + ". Nothing was stored.",
                         "Keptlog-Producer-Epoch")
-                .with("current_epoch", Integer.toUnsignedLong(known.epoch()));
+                .with("current_epoch", Integer.toUnsignedLong(currentEpoch));
     }
 }
