@@ -86,6 +86,30 @@ public abstract class IdempotentAppendContract extends PartitionLogContract {
     }
 
     @Test
+    void aNewerEpochFencesOlderBatchesWhetherTheyHaveSequencesOrIdempotencyKeys() {
+        PartitionLog log = create(REPLICATED);
+        MessageBatch two = TestBatches.batch(2, 10);
+        log.append(two.by(new MessageBatch.ProducerStamp(7, 1, 0)), soon());
+        Refusal.expect(ErrorCode.PRODUCER_FENCED, () -> log.append(onceBy("a", 7, 0), soon()));
+        log.append(onceBy("b", 7, 3), soon());
+        Refusal.expect(ErrorCode.PRODUCER_FENCED, () -> log.append(onceBy("c", 7, 2), soon()));
+        Refusal.expect(
+                ErrorCode.PRODUCER_FENCED, () -> log.append(two.by(new MessageBatch.ProducerStamp(7, 1, 2)), soon()));
+
+        assertThat(log.append(onceBy("b", 8, 0), soon()).duplicate()).isTrue();
+        assertThat(log.append(two.by(new MessageBatch.ProducerStamp(7, 3, 0)), soon())
+                        .baseOffset())
+                .isEqualTo(4);
+    }
+
+    private static MessageBatch onceBy(String key, long producerId, int epoch) {
+        return TestBatches.batch(2, 10)
+                .once(
+                        IdempotencyKey.of(key.getBytes(UTF_8), 0, 3_600),
+                        new MessageBatch.ProducerStamp(producerId, epoch, 0));
+    }
+
+    @Test
     void anIdempotencyKeyStoresItsBodyOnceAndRefusesAnother() {
         PartitionLog log = create(REPLICATED);
         Refusal.expect(

@@ -19,6 +19,10 @@ public final class BufferPool {
     private static final int SMALLEST_BITS = 14;
     private static final int CLASSES = 17;
 
+    public static final int SMALLEST_BYTES = 1 << SMALLEST_BITS;
+    /** Keeps nothing, and creates each array at the exact size. For many small arrays at once, which a pool would round up to its smallest size. */
+    public static final BufferPool UNPOOLED = new BufferPool(0);
+
     private final FreeList<byte[]>[] classes;
     private final long maxBytes;
     private final AtomicLong keptBytes = new AtomicLong();
@@ -44,6 +48,9 @@ public final class BufferPool {
     }
 
     public byte[] take(int minLengthBytes) {
+        if (maxBytes == 0) {
+            return new byte[minLengthBytes];
+        }
         int index = indexFor(minLengthBytes);
         byte[] pooled = index < 0 ? null : poll(index);
         return pooled != null ? pooled : new byte[(int) lengthFor(minLengthBytes)];

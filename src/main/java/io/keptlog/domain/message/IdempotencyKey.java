@@ -22,12 +22,15 @@ public record IdempotencyKey(long high, int low, long bodyHash, int windowSecond
     }
 
     public static IdempotencyKey of(byte[] key, byte[] body, int from, int length, int windowSeconds) {
-        ByteBuffer hash = ByteBuffer.wrap(Hashing.sha256().hashBytes(key).asBytes());
         var first = new CRC32C();
         first.update(body, from, length);
         var second = new CRC32();
         second.update(body, from, length);
-        return new IdempotencyKey(
-                hash.getLong(), hash.getInt(), first.getValue() << Integer.SIZE | second.getValue(), windowSeconds);
+        return of(key, first.getValue() << Integer.SIZE | second.getValue(), windowSeconds);
+    }
+
+    public static IdempotencyKey of(byte[] key, long bodyHash, int windowSeconds) {
+        ByteBuffer hash = ByteBuffer.wrap(Hashing.sha256().hashBytes(key).asBytes());
+        return new IdempotencyKey(hash.getLong(), hash.getInt(), bodyHash, windowSeconds);
     }
 }

@@ -9,6 +9,9 @@ import org.springframework.http.MediaType;
  *
  * <pre>
  * a send:   "KLS", u8 version, u32 count, the records, u32 CRC32C of everything before
+ * batches:  "KLB", u8 version, u32 count, the batches, u32 CRC32C of everything before
+ * batch:    u32 partition, u32 epoch, u64 producer id, u64 sequence or fingerprint, u32 count, u32 length of the idempotency key,
+ *           u32 length of the records, the key, the records
  * a reply:  "KLR", u8 version, sections, u32 CRC32C of everything before
  * section:  u32 type, u32 length of the rest
  *   1 run      u32 partition, u32 count, u64 first offset, u64 append time in microseconds, u32 delivery count, the records
@@ -24,6 +27,7 @@ public final class BinaryForm {
     static final int VERSION = 1;
     static final int VERSION_SHIFT = 24;
     static final int SEND_MAGIC = 'K' | 'L' << 8 | 'S' << 16;
+    static final int BATCHES_MAGIC = 'K' | 'L' << 8 | 'B' << 16;
     static final int REPLY_MAGIC = 'K' | 'L' << 8 | 'R' << 16;
 
     static final int RUN = 1;

@@ -62,6 +62,21 @@ public final class EventCodec {
         return splitter.doubts();
     }
 
+    /**
+     * Reads a whole body with batches for several partitions. The caller must close the result.
+     *
+     * @param contentLength −1 when unknown
+     */
+    public MultiBatchBody readBatches(InputStream body, long contentLength) {
+        RequestBody whole = RequestBody.read(body, contentLength, bodyMaxBytes, pool);
+        try {
+            return new MultiBatchBody(whole, randomIds);
+        } catch (RuntimeException e) {
+            whole.close();
+            throw e;
+        }
+    }
+
     private void split(RequestBody whole, EventForm form, EventSplitter splitter, LongConsumer memory)
             throws IOException {
         String type = form.shared().contentType();

@@ -155,7 +155,13 @@ final class EventSplitter {
 
     /** A body in the {@link BinaryForm}. */
     void records(byte[] body, int length) {
-        new RecordsParser(body, length, id, this::addRecord).parse();
+        long count = RecordsParser.requireIntactSend(body, length);
+        records(body, RecordsParser.HEAD_BYTES, length - Integer.BYTES, count);
+    }
+
+    /** The records between two positions of a body whose checksum is verified. */
+    void records(byte[] body, int from, int to, long count) {
+        new RecordsParser(body, to, id, this::addRecord).parse(from, count);
     }
 
     private void addRecord(EventAttributes sent, byte[] payload, int from, int length, int checksum) {

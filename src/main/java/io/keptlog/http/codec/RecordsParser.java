@@ -13,15 +13,14 @@ import java.util.Arrays;
 import java.util.zip.CRC32C;
 
 /**
- * Parses a send in the {@link BinaryForm}. It trusts no length and no count, and a record can say only what an event in JSON can. For one body; not
+ * Parses a send in the {@link BinaryForm}. It trusts no length and no count, and a record can say only what an event in JSON can. For one batch; not
  * thread-safe.
  */
 final class RecordsParser {
-    private static final int HEAD_BYTES = 8;
+    static final int HEAD_BYTES = 8;
 
     private final byte[] body;
     private final ByteBuffer numbers;
-    /** Where the body's checksum begins. */
     private final int end;
 
     private final MessageIds id;
@@ -39,20 +38,33 @@ final class RecordsParser {
         void record(EventAttributes attributes, byte[] payload, int from, int length, int checksum);
     }
 
-    /** @param id is set to each event's id before the receiver gets the event */
-    RecordsParser(byte[] body, int length, MessageIds id, Receiver receiver) {
+    /**
+     * @param end where the records end
+     * @param id is set to each event's id before the receiver gets the event
+     */
+    RecordsParser(byte[] body, int end, MessageIds id, Receiver receiver) {
         this.body = body;
-        this.numbers = ByteBuffer.wrap(body, 0, length).order(ByteOrder.LITTLE_ENDIAN);
-        this.end = length - Integer.BYTES;
+        this.numbers = ByteBuffer.wrap(body, 0, end).order(ByteOrder.LITTLE_ENDIAN);
+        this.end = end;
         this.id = id;
         this.receiver = receiver;
     }
 
-    void parse() {
-        requireIntact();
-        long count = u32(Integer.BYTES);
+    /** Checks a body that has one batch, and returns the count of records that it declares. They begin at {@link #HEAD_BYTES}. */
+    static long requireIntactSend(byte[] body, int length) {
+        requireIntact(
+                body,
+                length,
+                BinaryForm.SEND_MAGIC,
+                "A body of the type " + BinaryForm.TYPE
+                        + " must begin with KLS, a version and a count. To store it as one event, send split=none.");
+        return Integer.toUnsignedLong(
+                ByteBuffer.wrap(body).order(ByteOrder.LITTLE_ENDIAN).getInt(Integer.BYTES));
+    }
+
+    void parse(int from, long count) {
         int index = 0;
-        for (int at = HEAD_BYTES; at < end; index++) {
+        for (int at = from; at < end; index++) {
             place.message("events", index);
             at = record(at);
         }
@@ -63,12 +75,12 @@ final class RecordsParser {
         }
     }
 
-    private void requireIntact() {
-        if (end < HEAD_BYTES || numbers.getInt(0) << Byte.SIZE >>> Byte.SIZE != BinaryForm.SEND_MAGIC) {
-            throw new KeptlogException(
-                    ErrorCode.INVALID_FORMAT,
-                    "A body of the type " + BinaryForm.TYPE
-                            + " must begin with KLS, a version and a count. To store it as one event, send split=none.");
+    /** Checks the magic number, the version and the checksum of a whole body. */
+    static void requireIntact(byte[] body, int length, int magic, String ifOtherMagic) {
+        ByteBuffer numbers = ByteBuffer.wrap(body, 0, length).order(ByteOrder.LITTLE_ENDIAN);
+        int end = length - Integer.BYTES;
+        if (end < HEAD_BYTES || numbers.getInt(0) << Byte.SIZE >>> Byte.SIZE != magic) {
+            throw new KeptlogException(ErrorCode.INVALID_FORMAT, ifOtherMagic);
         }
         int version = numbers.getInt(0) >>> BinaryForm.VERSION_SHIFT;
         if (version != BinaryForm.VERSION) {
@@ -77,7 +89,9 @@ final class RecordsParser {
                     "The body has version " + version + " of " + BinaryForm.TYPE + ", and this server knows version "
                             + BinaryForm.VERSION + ".");
         }
-        if (checksum(0, end) != numbers.getInt(end)) {
+        var crc = new CRC32C();
+        crc.update(body, 0, end);
+        if ((int) crc.getValue() != numbers.getInt(end)) {
             throw new KeptlogException(
                     ErrorCode.CHECKSUM_MISMATCH,
                     "The body does not match its checksum, so it was changed or cut off on its way. Nothing was stored.");

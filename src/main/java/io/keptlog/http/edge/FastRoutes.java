@@ -18,6 +18,9 @@ import org.springframework.web.util.UriUtils;
 
 /** The table of all methods that are marked as {@link FastRoute}, built at the start from their mappings. Immutable. */
 public final class FastRoutes {
+    /** A request attribute with the status that meters count instead of the reply's, for a reply whose parts have statuses of their own. */
+    public static final String METERED_STATUS = FastRoutes.class.getName() + ".status";
+
     private final List<Route> routes = new ArrayList<>();
 
     /** Measures the requests of these routes. */

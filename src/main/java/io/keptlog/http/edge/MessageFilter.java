@@ -71,7 +71,10 @@ final class MessageFilter extends HttpFilter {
             throw e;
         } finally {
             SecurityContextHolder.clearContext();
-            times.record(get, route.pattern(), response.getStatus(), failure, System.nanoTime() - startNanos);
+            int status = request.getAttribute(FastRoutes.METERED_STATUS) instanceof Integer metered
+                    ? metered
+                    : response.getStatus();
+            times.record(get, route.pattern(), status, failure, System.nanoTime() - startNanos);
         }
     }
 

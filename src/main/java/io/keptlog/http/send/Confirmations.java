@@ -11,6 +11,7 @@ import io.keptlog.http.WireValues;
 import io.keptlog.http.headers.ReplyHeader;
 import io.keptlog.http.headers.Warning;
 import io.keptlog.service.archive.ArchiveService;
+import io.keptlog.service.send.EventBatches.Stored;
 import io.keptlog.service.send.ProduceService;
 import io.keptlog.service.send.ProduceService.Content;
 import io.keptlog.service.send.ProduceService.Receipt;
@@ -44,6 +45,24 @@ public final class Confirmations {
             archive.require();
         }
         return options;
+    }
+
+    /**
+     * Throws if the request has failed, with the receipts of what it stored before.
+     *
+     * @param refusal why the rest of the request was not appended
+     */
+    void requireStored(
+            Stored stored, @Nullable KeptlogException refusal, WriteOptions options, @Nullable Long storedLines) {
+        // That stored events may be lost matters more than why the rest was refused.
+        KeptlogException failure = stored.failure() != null ? stored.failure() : refusal;
+        if (failure == null) {
+            return;
+        }
+        if (stored.failure() == null) {
+            awaitArchive(stored.receipts(), options, storedLines);
+        }
+        throw listedIn(storedLines == null ? failure : failure.with("stored_lines", storedLines), stored.receipts());
     }
 
     /** @throws KeptlogException ARCHIVE_TIMEOUT, which lists the receipts */
@@ -148,7 +167,7 @@ public final class Confirmations {
         json.append(']');
     }
 
-    private void append(StringBuilder json, Receipt receipt, boolean archived) {
+    void append(StringBuilder json, Receipt receipt, boolean archived) {
         Evidence evidence = receipt.evidence();
         json.append("{\"stream_id\":").append(receipt.partition().streamId());
         json.append(",\"topic_id\":").append(receipt.partition().topicId());

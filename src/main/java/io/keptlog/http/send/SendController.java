@@ -36,6 +36,7 @@ import org.springframework.web.bind.annotation.RestController;
 class SendController {
     private final ProduceHandler produce;
     private final SendEventsHandler sender;
+    private final SendBatchesHandler batches;
     private final ProduceService messages;
     private final EventSendService events;
     private final Confirmations confirmations;
@@ -44,12 +45,14 @@ class SendController {
     SendController(
             ProduceHandler produce,
             SendEventsHandler sender,
+            SendBatchesHandler batches,
             ProduceService messages,
             EventSendService events,
             Confirmations confirmations,
             ResourceAccess resources) {
         this.produce = produce;
         this.sender = sender;
+        this.batches = batches;
         this.messages = messages;
         this.events = events;
         this.confirmations = confirmations;
@@ -75,7 +78,12 @@ class SendController {
         Topic at = resources.topic(request, AccessControl::sendMessages);
         // A client that computes partitions needs their number, also if it may not read the topic.
         ReplyHeader.PARTITIONS_COUNT.set(response, Integer.toString(events.partitionsCount(at.stream(), at.topic())));
-        sender.serve(at, resources.afterWaits(request, at, AccessControl::sendMessages), request, response);
+        Runnable check = resources.afterWaits(request, at, AccessControl::sendMessages);
+        if (SendBatchesHandler.handles(request)) {
+            batches.serve(at, check, request, response);
+        } else {
+            sender.serve(at, check, request, response);
+        }
     }
 
     @Operation(

@@ -47,7 +47,7 @@ public class SendEventsHandler {
     private static final String KEY = "Keptlog-Key";
     private static final String PARTITION = "Keptlog-Partition";
     private static final String MESSAGE_ID = "Keptlog-Message-Id";
-    private static final String IDEMPOTENCY_KEY = "Idempotency-Key";
+    static final String IDEMPOTENCY_KEY = "Idempotency-Key";
     private static final Extras.Known KNOWN = new Extras.Known(
             Set.of(
                     "split",
@@ -89,7 +89,11 @@ public class SendEventsHandler {
         this.events = events;
         this.confirmations = confirmations;
         this.ofWholeBody = batchSize(BATCH_PER_BODY * settings.requestBodyBytes());
-        this.ofAtomicBody = batchSize(ATOMIC_BATCH_PER_BODY * settings.requestBodyBytes());
+        this.ofAtomicBody = atomicBatchSize(settings);
+    }
+
+    static BatchSize atomicBatchSize(HttpSettings settings) {
+        return batchSize(ATOMIC_BATCH_PER_BODY * settings.requestBodyBytes());
     }
 
     private static BatchSize batchSize(long bytes) {
@@ -188,19 +192,9 @@ public class SendEventsHandler {
             }
             Stored stored = batches.await();
             Long lines = form.split() == Split.LINES ? Long.valueOf(stored.events()) : null;
-            // That stored events may be lost matters more than why the rest was refused.
-            failure = stored.failure() != null ? stored.failure() : failure;
-            if (failure != null) {
-                if (stored.failure() == null) {
-                    confirmations.awaitArchive(stored.receipts(), options, lines);
-                }
-                throw confirmations.listedIn(
-                        lines == null ? failure : failure.with("stored_lines", lines), stored.receipts());
-            }
+            confirmations.requireStored(stored, failure, options, lines);
             if (batches.replaysDeadLetters()) {
-                Warning.DEAD_LETTERS_REPLAYED.add(
-                        response,
-                        "These events are dead letters from this topic, and every group of the topic gets them again. To repeat them for one group, claim them from the dead letter topic.");
+                warnOfDeadLetters(response);
             }
             warn(response, doubts, stored.events());
             if (options.waits()) {
@@ -209,6 +203,12 @@ public class SendEventsHandler {
                 Confirmations.replyAccepted(response, stored.content());
             }
         }
+    }
+
+    static void warnOfDeadLetters(HttpServletResponse response) {
+        Warning.DEAD_LETTERS_REPLAYED.add(
+                response,
+                "These events are dead letters from this topic, and every group of the topic gets them again. To repeat them for one group, claim them from the dead letter topic.");
     }
 
     private static void warn(HttpServletResponse response, Doubts doubts, long events) {

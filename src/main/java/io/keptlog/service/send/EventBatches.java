@@ -15,6 +15,7 @@ import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.domain.message.MessageBatch.ProducerStamp;
 import io.keptlog.domain.message.RecordLayout;
 import io.keptlog.service.Micros;
 import io.keptlog.service.send.EventSendService.SendRequest;
@@ -57,6 +58,7 @@ public final class EventBatches implements EventSink, AutoCloseable {
     /** What the sender calls the batch that has {@link #idempotencyKey}. */
     private byte @Nullable [] id;
 
+    private @Nullable ProducerStamp fence;
     private byte @Nullable [] idOfNext;
     private boolean nextIsChecked;
     private int checksumOfNext;
@@ -91,6 +93,18 @@ public final class EventBatches implements EventSink, AutoCloseable {
         if (key != null) {
             identify(key, bytes, 0, length);
         }
+    }
+
+    /**
+     * Makes all events one batch with an idempotency key. Call it before the first event.
+     *
+     * @param fingerprint the sender's hash of the content, which replaces that of the body
+     * @param sender see {@link MessageBatch#fence}
+     */
+    public void storeOnce(byte[] key, long fingerprint, ProducerStamp sender) {
+        id = key;
+        idempotencyKey = IdempotencyKey.of(key, fingerprint, IdempotencyWindow.seconds(topic.options()));
+        fence = sender;
     }
 
     @Override
@@ -216,7 +230,7 @@ public final class EventBatches implements EventSink, AutoCloseable {
         if (idempotencyKey != null) {
             byte[] routingKey = Objects.requireNonNullElse(attributes.key(), id);
             Partitioning wanted = eachKeyChooses() ? new Partitioning.MessagesKey(routingKey) : request.partitioning();
-            appends.appendOnce(topic, wanted, all.once(idempotencyKey), Micros.now(clock));
+            appends.appendOnce(topic, wanted, all.once(idempotencyKey, fence), Micros.now(clock));
         } else if (spansPartitions) {
             appendByPartition(all);
         } else if (partitionAt(0) == NO_KEY) {

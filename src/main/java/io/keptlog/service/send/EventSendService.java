@@ -2,6 +2,7 @@
 package io.keptlog.service.send;
 
 import io.keptlog.domain.Identifier;
+import io.keptlog.domain.StoredCompression;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
@@ -13,6 +14,7 @@ import io.keptlog.storage.Catalog;
 import io.keptlog.storage.Format;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.function.IntFunction;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -71,12 +73,31 @@ public final class EventSendService {
                 .size();
     }
 
+    public StoredCompression compression(Identifier stream, Identifier topic) {
+        return CatalogLookup.topic(catalog.state(), stream, topic, Missing.SPECIFIC)
+                .options()
+                .storedCompression();
+    }
+
     /**
      * @param beforeAppend throws when the caller may no longer send
      * @param memory is told before the request takes this many bytes more than its body; throws when there are none
      * @throws KeptlogException UPGRADE_IN_PROGRESS, and what is wrong with the topic, the partition or the durability
      */
     public EventBatches begin(SendRequest request, Runnable beforeAppend, LongConsumer memory) {
+        return newBatches(request, beforeAppend, expectedBytes -> new BatchBuilder(pool, expectedBytes, memory));
+    }
+
+    /** As {@link #begin}, for one of many batches in a request whose permission was just checked. A small batch takes no array from the pool. */
+    public EventBatches beginBatch(SendRequest request, int recordBytes, LongConsumer memory) {
+        BufferPool arrays = recordBytes < BufferPool.SMALLEST_BYTES ? BufferPool.UNPOOLED : pool;
+        return newBatches(
+                request,
+                () -> {},
+                expectedBytes -> new BatchBuilder(arrays, Math.max(expectedBytes, recordBytes), memory));
+    }
+
+    private EventBatches newBatches(SendRequest request, Runnable beforeAppend, IntFunction<BatchBuilder> builders) {
         format.require(Format.EVENTS, "Events");
         TopicEntry topic = CatalogLookup.topic(catalog.state(), request.stream(), request.topic(), Missing.SPECIFIC);
         DeliveryTime time = request.deliveryTime();
@@ -94,7 +115,7 @@ public final class EventSendService {
                         request.partitioning(),
                         request.options(),
                         beforeAppend),
-                expectedBytes -> new BatchBuilder(pool, expectedBytes, memory),
+                builders,
                 clock,
                 (millis, field) -> requireDeliverable(millis, clock.instant(), field));
     }

@@ -1,0 +1,223 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.send;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.StoredCompression;
+import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.domain.message.MessageBatch;
+import io.keptlog.http.ResourceAccess.Topic;
+import io.keptlog.http.codec.EventCodec;
+import io.keptlog.http.codec.EventForm;
+import io.keptlog.http.codec.EventForm.Split;
+import io.keptlog.http.codec.MultiBatchBody;
+import io.keptlog.http.codec.MultiBatchBody.Batch;
+import io.keptlog.http.edge.ErrorWriter;
+import io.keptlog.http.edge.FastRoutes;
+import io.keptlog.http.edge.HttpSettings;
+import io.keptlog.http.edge.MessageBody;
+import io.keptlog.http.extras.Extras;
+import io.keptlog.http.headers.ReplyHeader;
+import io.keptlog.service.send.EventBatches;
+import io.keptlog.service.send.EventBatches.Stored;
+import io.keptlog.service.send.EventSendService;
+import io.keptlog.service.send.EventSendService.BatchSize;
+import io.keptlog.service.send.EventSendService.SendRequest;
+import io.keptlog.service.send.ParallelTasks;
+import io.keptlog.service.send.ProduceService.Partitioning;
+import io.keptlog.service.send.ProduceService.Receipt;
+import io.keptlog.service.send.WriteOptions;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.function.LongConsumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.http.MediaType;
+import org.springframework.stereotype.Component;
+
+/**
+ * Handles a send with {@code split=batches}: batches for several partitions of a topic, which are stored in parallel and succeed or fail each by
+ * itself. The reply has one line of JSON for each, and does not hold a line back for a slow partition. An error status means that nothing was stored,
+ * as it does for other sends. Keeps no state.
+ */
+@Component
+class SendBatchesHandler {
+    private static final Logger LOG = LoggerFactory.getLogger(SendBatchesHandler.class);
+    private static final Extras.Known KNOWN =
+            new Extras.Known(Set.of("split"), List.of(KeptHeaders.OWN_PREFIX, WriteHeaders.DURABILITY_WANTED));
+    /** How long a result waits for the others, so that most replies take one write. */
+    private static final Duration LINGER = Duration.ofMillis(10);
+    /** About what a batch takes besides its records, mainly the stack of a thread that waits. */
+    private static final int BATCH_OVERHEAD_BYTES = 4 << 10;
+
+    private static final int LINE_CHARS = 320;
+
+    private final EventCodec codec;
+    private final EventSendService events;
+    private final Confirmations confirmations;
+    private final BatchSize size;
+
+    /** @param line with its line feed */
+    private record Result(int status, byte[] line, boolean replaysDeadLetters) {}
+
+    SendBatchesHandler(EventCodec codec, EventSendService events, Confirmations confirmations, HttpSettings settings) {
+        this.codec = codec;
+        this.events = events;
+        this.confirmations = confirmations;
+        this.size = SendEventsHandler.atomicBatchSize(settings);
+    }
+
+    static boolean handles(HttpServletRequest request) {
+        return request.getQueryString() != null && "batches".equalsIgnoreCase(request.getParameter("split"));
+    }
+
+    /** @param check runs when the body has arrived; throws when the caller may no longer send */
+    void serve(Topic at, Runnable check, HttpServletRequest request, HttpServletResponse response) throws IOException {
+        Extras.refuseAll(request, KNOWN);
+        if (request.getHeader(SendEventsHandler.IDEMPOTENCY_KEY) != null) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "With split=batches, each batch has its own idempotency key. Remove the header.",
+                    SendEventsHandler.IDEMPOTENCY_KEY);
+        }
+        WriteOptions options = confirmations.optionsOf(request);
+        StoredCompression compression = events.compression(at.stream(), at.topic());
+        if (compression != StoredCompression.NONE) {
+            ReplyHeader.STORED_COMPRESSION.set(response, compression.wireName());
+        }
+        var shared = new EventAttributes(null, null, KeptHeaders.of(request, Set.of(), false));
+        var form = new EventForm(Split.RECORDS, shared, null, null, null, false);
+        MessageBody admitted = MessageBody.of(request);
+        admitted.admitWhole();
+        try (MultiBatchBody body = codec.readBatches(admitted.getInputStream(), admitted.getContentLengthLong())) {
+            int count = body.batches().size();
+            // Each batch has an array of its own, which can be half as long again as its records.
+            admitted.reserve(body.length() / 2 + (long) count * BATCH_OVERHEAD_BYTES);
+            check.run();
+            var send = new Send(at, options, form, body, bytes -> {
+                synchronized (admitted) {
+                    admitted.reserve(bytes);
+                }
+            });
+            try (ParallelTasks<Result> tasks = ParallelTasks.start(count, index -> store(send, index))) {
+                reply(tasks, request, response);
+            }
+        }
+    }
+
+    /** What the batches of one request share. All of it is thread-safe. */
+    private record Send(Topic at, WriteOptions options, EventForm form, MultiBatchBody body, LongConsumer memory) {}
+
+    private Result store(Send send, int index) {
+        try {
+            return store(send, index, send.body.batches().get(index));
+        } catch (KeptlogException e) {
+            return failure(index, e);
+        } catch (RuntimeException | Error e) {
+            LOG.error("A batch failed unexpectedly: stream={} topic={}", send.at.stream(), send.at.topic(), e);
+            return failure(
+                    index,
+                    new KeptlogException(
+                            ErrorCode.INTERNAL_ERROR,
+                            "The batch failed unexpectedly, and may be stored. The server's log has the cause."));
+        }
+    }
+
+    private Result store(Send send, int index, Batch batch) {
+        byte[] key = batch.idempotencyKey();
+        var options = new WriteOptions(
+                true,
+                send.options.wanted(),
+                send.options.archived(),
+                key == null ? batch.producer() : null,
+                MessageBatch.ANY_OFFSET);
+        Long partitionId = batch.partitionId();
+        Partitioning partitioning =
+                partitionId == null ? Partitioning.BALANCED : new Partitioning.PartitionId(partitionId);
+        var request = new SendRequest(send.at.stream(), send.at.topic(), partitioning, options, size, null);
+        try (EventBatches appends = events.beginBatch(request, batch.recordBytes(), send.memory)) {
+            if (key != null) {
+                appends.storeOnce(key, batch.fingerprint(), batch.producer());
+            }
+            KeptlogException failure = null;
+            try {
+                send.body.read(batch, send.form, appends);
+                appends.finish();
+            } catch (KeptlogException e) {
+                failure = e;
+            }
+            Stored stored = appends.await();
+            confirmations.requireStored(stored, failure, options, null);
+            confirmations.awaitArchive(stored.receipts(), options, null);
+            return success(index, stored.receipts().getFirst(), options, appends.replaysDeadLetters());
+        }
+    }
+
+    private Result success(int index, Receipt receipt, WriteOptions options, boolean replaysDeadLetters) {
+        int status = receipt.duplicate() ? HttpServletResponse.SC_OK : HttpServletResponse.SC_CREATED;
+        StringBuilder line = lineStart(index, status).append(",\"confirmation\":");
+        confirmations.append(line, receipt, options.archived());
+        return new Result(status, line.append("}\n").toString().getBytes(UTF_8), replaysDeadLetters);
+    }
+
+    private static Result failure(int index, KeptlogException error) {
+        int status = ErrorWriter.status(error.code());
+        StringBuilder line = lineStart(index, status);
+        if (error.retryAfterSeconds() > 0) {
+            line.append(",\"retry_after\":").append(error.retryAfterSeconds());
+        }
+        line.append(",\"error\":").append(new String(ErrorWriter.toJson(error), UTF_8));
+        return new Result(status, line.append("}\n").toString().getBytes(UTF_8), false);
+    }
+
+    private static StringBuilder lineStart(int index, int status) {
+        return new StringBuilder(LINE_CHARS)
+                .append("{\"batch\":")
+                .append(index)
+                .append(",\"status\":")
+                .append(status);
+    }
+
+    private static void reply(ParallelTasks<Result> tasks, HttpServletRequest request, HttpServletResponse response)
+            throws IOException {
+        List<Result> results = tasks.take(LINGER);
+        boolean complete = tasks.isDrained();
+        int length = 0;
+        for (Result result : results) {
+            length += result.line.length;
+            if (result.replaysDeadLetters) {
+                SendEventsHandler.warnOfDeadLetters(response);
+            }
+        }
+        response.setStatus(HttpServletResponse.SC_OK);
+        response.setContentType(MediaType.APPLICATION_NDJSON_VALUE);
+        if (complete) {
+            response.setContentLength(length);
+        } else {
+            // Otherwise nginx would hold the first results back.
+            response.setHeader("X-Accel-Buffering", "no");
+        }
+        int highestStatus = write(results, response);
+        while (!tasks.isDrained()) {
+            response.flushBuffer();
+            highestStatus = Math.max(highestStatus, write(tasks.take(LINGER), response));
+        }
+        request.setAttribute(FastRoutes.METERED_STATUS, highestStatus);
+    }
+
+    /** Returns the highest status. */
+    private static int write(List<Result> results, HttpServletResponse response) throws IOException {
+        int highestStatus = 0;
+        for (Result result : results) {
+            response.getOutputStream().write(result.line);
+            highestStatus = Math.max(highestStatus, result.status);
+        }
+        return highestStatus;
+    }
+}
