@@ -28,6 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Several requests under way for one partition. */
 class ClientPipelineTest extends ClientFixture {
     private static final String BATCH = "/events?partition_id=";
+    private static final String COMBINED = "split=batches";
     private static final String FOLLOWER = "follows=true";
 
     private final CountDownLatch release = new CountDownLatch(1);
@@ -181,10 +182,11 @@ class ClientPipelineTest extends ClientFixture {
     }
 
     /** Each partition has a history of its own. The seed fixes the faults, but not which request meets which. */
-    @Test
-    void keepsItsPromisesThroughDroppedDelayedAndRepeatedRequests() throws Exception {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void keepsItsPromisesThroughDroppedDelayedAndRepeatedRequests(boolean smallBatches) throws Exception {
         int partitions = 10;
-        int messages = 250;
+        int messages = smallBatches ? 40 : 250;
         long seed = Long.getLong("seed", 1);
         var random = new Random(seed);
         direct.admin().createTopic(stream, "wide", partitions, Map.of());
@@ -195,8 +197,11 @@ class ClientPipelineTest extends ClientFixture {
                 proxy.next(BATCH + partition, network.fault(random, partition % 2 == 0));
             }
         }
+        for (int i = 0; i < 60; i++) {
+            proxy.next(COMBINED, network.fault(random, false));
+        }
         Producer producer = client.newProducer()
-                .batchBytes(600)
+                .batchBytes(smallBatches ? 1 << 20 : 600)
                 .pipeliningPause(Duration.ZERO)
                 .build();
         List<List<CompletableFuture<Receipt>>> results = new ArrayList<>();
@@ -204,6 +209,10 @@ class ClientPipelineTest extends ClientFixture {
             results.add(new ArrayList<>());
             for (int i = 0; i < messages; i++) {
                 Message message = Message.text(Integer.toString(i)).withPartition(partition);
+                if (smallBatches && random.nextInt(4) == 0) {
+                    // Such a message ends a batch, so that the partitions have many small ones, which share requests.
+                    message = message.withIdempotencyKey("key " + i);
+                }
                 boolean bad = partition % 2 == 0 && random.nextInt(150) == 0;
                 results.getLast().add(producer.send(stream, "wide", bad ? message.withId("no id") : message));
             }
@@ -236,7 +245,7 @@ class ClientPipelineTest extends ClientFixture {
                 }
             }
         }
-        assertThat(proxy.count(FOLLOWER)).isGreaterThan(partitions);
+        assertThat(proxy.count(smallBatches ? COMBINED : FOLLOWER)).isGreaterThan(partitions);
     }
 
     /** Loses requests and replies, and delivers copies of requests long after their senders have given up. */

@@ -16,6 +16,8 @@ import java.util.concurrent.CountDownLatch;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ClientProducerTest extends ClientFixture {
     private static final String BATCH = "/events?partition_id=";
@@ -266,20 +268,26 @@ class ClientProducerTest extends ClientFixture {
         assertThat(proxy.count(BATCH)).isLessThan(2);
     }
 
-    @Test
-    void aRequestThatWasGivenUpCannotLandBehindLaterMessages() {
-        var late = new CompletableFuture<Integer>();
-        proxy.next(BATCH, (exchange, body) -> {
+    @ParameterizedTest
+    @CsvSource({",", "key a,", ",key b", "key a,key b"})
+    void aRequestThatWasGivenUpCannotLandBehindLaterMessages(String firstKey, String laterKey) {
+        Producer producer = client.newProducer().build();
+        send(producer, "before").join();
+        var late = new CompletableFuture<String>();
+        proxy.next("/events", (exchange, body) -> {
             exchange.sendResponseHeaders(500, -1);
             release.await();
-            late.complete(proxy.forward(exchange, body).statusCode());
+            late.complete(new String(proxy.forward(exchange, body).body(), UTF_8));
         });
-        Producer producer = client.newProducer().build();
-        assertFails(send(producer, "a"), SendException.Outcome.UNKNOWN, "http_error");
-        send(producer, "b").join();
+        assertFails(
+                producer.send(stream, TOPIC, Message.text("a").withIdempotencyKey(firstKey)),
+                SendException.Outcome.UNKNOWN,
+                "http_error");
+        producer.send(stream, TOPIC, Message.text("b").withIdempotencyKey(laterKey))
+                .join();
         release.countDown();
-        assertThat(late.join()).isEqualTo(409);
-        assertThat(texts(stored())).containsExactly("b");
+        assertThat(late.join()).contains("409", "producer_fenced");
+        assertThat(texts(stored())).containsExactly("before", "b");
     }
 
     @Test
@@ -337,9 +345,12 @@ class ClientProducerTest extends ClientFixture {
                     .build();
             try {
                 until(() -> !send(producer, "first").isCompletedExceptionally());
-                IntStream.range(0, stalled)
-                        .forEach(i ->
-                                producer.send(stream, "wide", Message.text("x").withPartition(i)));
+                for (int i = 0; i < stalled; i++) {
+                    // One after the other, so that each takes a request and a thread of its own.
+                    producer.send(stream, "wide", Message.text("x").withPartition(i));
+                    int sent = i + 1;
+                    until(() -> proxy.count("/wide" + BATCH) == sent);
+                }
                 CompletableFuture<Receipt> last;
                 do {
                     last = producer.send(stream, "wide", Message.text("x").withPartition(0));

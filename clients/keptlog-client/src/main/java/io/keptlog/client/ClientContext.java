@@ -91,6 +91,15 @@ final class ClientContext {
         return transport.send(request);
     }
 
+    int currentServer() {
+        return transport.currentServer();
+    }
+
+    /** See {@link Transport#refusal}. */
+    ServerRefused refusal(Answer error, int server) {
+        return transport.refusal(error, server);
+    }
+
     /** Retries for the client's retry timeout. */
     <T> T call(Retry.Attempt<T> attempt) {
         return call(retries(), attempt);

@@ -2,71 +2,98 @@
 package io.keptlog.client;
 
 import io.keptlog.client.internal.Answer;
+import io.keptlog.client.internal.Sequence;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
-/** A batch that may have reached the server, and what is known about it. The lock of its {@link PartitionSender} guards it. */
+/** A batch that may have reached the server, and what is known about it. The lock of its {@link PartitionSender} guards the mutable fields. */
 final class InFlightBatch {
-    final List<PendingMessage> batch;
+    final List<PendingMessage> messages;
+    final int bodyBytes;
+    /** Whether the binary form can carry all its messages. */
+    final boolean isBinary;
     /** Whether an earlier attempt may have been stored, or may still arrive. */
     boolean inDoubt;
-    /** Of the last attempt; null while that is under way, and while the batch waits for its next one. */
+    /** The result of the last attempt; null while that is in flight, and while the batch waits for a retry. */
     @Nullable
     Result result;
 
     /**
-     * One request for the batch.
+     * One try to store the batch.
      *
-     * @param follows whether the batch before it had no confirmation yet
+     * @param follows whether the batch before it has no confirmation yet
+     * @param deadlineNanos the System.nanoTime at which the partition's newest message in flight expires
      */
     record Attempt(
-            InFlightBatch flight, String target, Map<String, String> headers, Duration timeout, boolean follows) {}
+            PartitionSender sender, InFlightBatch batch, Sequence.Stamp stamp, boolean follows, long deadlineNanos) {
+        void confirmed(JsonNode confirmation) {
+            if (confirmation.has("end_offset")) {
+                sender.complete(new Result(this, confirmation, null, false));
+            } else {
+                failed(new IOException("The reply has no confirmation. Is this the address of a Keptlog server?"));
+            }
+        }
+
+        void failed(Throwable failure) {
+            sender.complete(new Result(this, Answer.NOTHING, failure, false));
+        }
+
+        /** The server has refused only the form or the size of the request that carried this batch. */
+        void sendAgain(ServerRefused refused) {
+            sender.complete(new Result(this, Answer.NOTHING, refused, true));
+        }
+    }
 
     /**
      * How an attempt has ended.
      *
-     * @param sentNanos the System.nanoTime at which it began
-     * @param answer null if none came
      * @param failure null if there is a confirmation; an IOException unless the client itself has failed
+     * @param sendAgain whether the failure says nothing about this batch, which needs no back-off
      */
-    record Result(
-            Attempt attempt,
-            long sentNanos,
-            @Nullable Answer answer,
-            JsonNode confirmation,
-            @Nullable Throwable failure) {
+    record Result(Attempt attempt, JsonNode confirmation, @Nullable Throwable failure, boolean sendAgain) {
         boolean changedNothing() {
             return failure instanceof IOException known && ClientContext.changedNothing(known);
         }
 
-        boolean wasTurnedAway() {
+        boolean isTransientRefusal() {
             return failure instanceof ServerRefused refused && refused.isTransient();
         }
     }
 
-    InFlightBatch(List<PendingMessage> batch) {
-        this.batch = batch;
+    InFlightBatch(List<PendingMessage> messages) {
+        this.messages = messages;
+        int bytes = 0;
+        boolean allRecords = true;
+        for (PendingMessage message : messages) {
+            bytes += message.bodyBytes();
+            allRecords &= message.isRecord;
+        }
+        this.bodyBytes = bytes;
+        this.isBinary = allRecords;
     }
 
     PendingMessage first() {
-        return batch.get(0);
+        return messages.get(0);
     }
 
     PendingMessage last() {
-        return batch.get(batch.size() - 1);
+        return messages.get(messages.size() - 1);
     }
 
+    /** Otherwise it is a single message with an idempotency key. */
     boolean hasSequence() {
         return first().idempotencyKey == null;
     }
 
-    /** Whether nothing has gone wrong with it so far. */
-    boolean isSmooth() {
-        return !inDoubt && (result == null || result.failure() == null);
+    /** Only the server can find the first try of an idempotency key after partitions were added, so it chooses the partition. */
+    boolean isRoutedByServer() {
+        return !hasSequence() && !first().namesPartition;
+    }
+
+    boolean hasFailed() {
+        return inDoubt || (result != null && result.failure() != null);
     }
 }

@@ -7,42 +7,75 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.keptlog.client.internal.Body;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.Base64;
 import java.util.List;
+import java.util.zip.CRC32;
+import java.util.zip.CRC32C;
 import tools.jackson.core.io.JsonStringEncoder;
 
 /** Messages as JSON. The server recognises the repeat of an idempotency key by these exact bytes, so they must never change. */
 final class JsonEvents {
     static final String TYPE = "application/vnd.keptlog.events+json";
 
+    private static final byte[] BODY_START = "{\"events\":[".getBytes(US_ASCII);
+    private static final byte[] BODY_END = "]}".getBytes(US_ASCII);
+    private static final byte[] EVENT_START = "{\"base64\":\"".getBytes(US_ASCII);
+
     private JsonEvents() {}
 
     /** @throws IOException a record no longer matches its checksum */
     static Body body(List<PendingMessage> batch) throws IOException {
         var out = new ByteArrayOutputStream();
-        out.writeBytes("{\"events\":[".getBytes(US_ASCII));
+        out.writeBytes(BODY_START);
         for (int i = 0; i < batch.size(); i++) {
             if (i > 0) {
                 out.write(',');
             }
-            PendingMessage one = batch.get(i);
-            out.writeBytes(one.isRecord ? of(decoded(one.bytes)) : one.bytes);
+            out.writeBytes(of(batch.get(i)));
         }
-        out.writeBytes("]}".getBytes(US_ASCII));
+        out.writeBytes(BODY_END);
         return Body.of(out.toByteArray());
     }
 
-    private static Message decoded(byte[] record) throws IOException {
-        Event event = new RecordDecoder(record).next(new RecordDecoder.Run(0, Instant.EPOCH, 0), 0);
-        return event.toMessage().withDeliverAt(event.deliverAt());
+    /** The checksums that the server would compute of a JSON body with only this message. With them, a repeat is recognised in either form. */
+    static long fingerprint(byte[] payload, byte[] tail) {
+        var high = new CRC32C();
+        var low = new CRC32();
+        for (byte[] piece : List.of(BODY_START, EVENT_START, Base64.getEncoder().encode(payload), tail, BODY_END)) {
+            high.update(piece);
+            low.update(piece);
+        }
+        return high.getValue() << Integer.SIZE | low.getValue();
+    }
+
+    private static byte[] of(PendingMessage pending) throws IOException {
+        if (!pending.isRecord) {
+            return pending.bytes;
+        }
+        Event event = new RecordDecoder(pending.bytes).next(new RecordDecoder.Run(0, Instant.EPOCH, 0), 0);
+        return pending.jsonTail != null
+                ? event(event.payload(), pending.jsonTail)
+                : of(event.toMessage().withDeliverAt(event.deliverAt()));
     }
 
     static byte[] of(Message message) {
-        var json = new StringBuilder();
-        binary(json, message.payload());
-        // The payload's object is the event.
-        json.setLength(json.length() - 1);
+        return event(message.payload(), tail(message));
+    }
+
+    private static byte[] event(byte[] payload, byte[] tail) {
+        byte[] base64 = Base64.getEncoder().encode(payload);
+        return ByteBuffer.allocate(EVENT_START.length + base64.length + tail.length)
+                .put(EVENT_START)
+                .put(base64)
+                .put(tail)
+                .array();
+    }
+
+    /** The rest of an event after the base64 of its payload. */
+    static byte[] tail(Message message) {
+        var json = new StringBuilder("\"");
         byte[] key = message.keyBytes();
         if (key != null) {
             binary(json.append(",\"key\":"), key);

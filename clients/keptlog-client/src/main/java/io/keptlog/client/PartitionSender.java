@@ -3,7 +3,7 @@ package io.keptlog.client;
 
 import io.keptlog.client.InFlightBatch.Attempt;
 import io.keptlog.client.InFlightBatch.Result;
-import io.keptlog.client.internal.Answer;
+import io.keptlog.client.SendQueue.Wakeup;
 import io.keptlog.client.internal.Backoff;
 import io.keptlog.client.internal.Retry;
 import io.keptlog.client.internal.Sequence;
@@ -11,174 +11,121 @@ import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.lang.System.Logger.Level;
 import java.net.HttpURLConnection;
-import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
 /**
- * Sends the queue of one partition. What arrives during a request is the next batch, and a large one leaves without waiting for the reply: it
- * <em>follows</em>, and the server stores it only behind the batch before it. Each request has a thread. All else happens under this object's
- * lock, also the completion of futures.
- * <p>After a failure, the sender lets all requests end and then sends one at a time. A batch that may have been stored is repeated exactly as it
- * was, under the same sequence numbers, until the server decides. Whenever messages fail, the numbers start again in a new epoch, so that a
- * request that is still on its way cannot land behind later messages.
+ * Keeps one partition's messages in order and free of duplicates: it forms batches, numbers them, and decides what to retry. It does no I/O. The
+ * {@link RequestDispatcher} takes attempts with {@link #poll}, and brings their results to {@link #complete}.
+ *
+ * <p>Messages that arrive during a request form the next batch. A large one is pipelined: it is sent as a <em>follower</em> without waiting for the
+ * reply, and the server stores it only after the batch before it.
+ *
+ * <p>After a failure, the sender waits for all its requests and then sends one at a time. A batch is <em>in doubt</em> if the server may have stored
+ * it. It is then repeated unchanged, with the same sequence numbers, until the server decides. Whenever messages fail, a new producer epoch begins, so
+ * that a delayed request cannot be stored after later messages.
+ *
+ * <p>Thread-safe. Futures complete under this object's lock.
  */
-final class PartitionSender implements Runnable {
+final class PartitionSender {
     private static final int BATCH_MESSAGES_MAX = 10_000;
     /** A smaller batch waits for the reply, and grows meanwhile. */
     private static final int FOLLOW_FROM_BYTES = 256 << 10;
-    /** During a long pause the sender looks this often for messages that are past their deadline. */
-    private static final long CHECK_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+    /** During a long back-off, the sender checks this often for messages that are past their deadline. */
+    private static final long EXPIRY_CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
-    private final Settings shared;
-    private final WireFormat form;
-    private final String eventsPath;
-    private final String path;
+    private final ProducerContext producer;
+    private final RequestDispatcher dispatcher;
     private final int partition;
     private final SendQueue queue;
-    private final ObjLongConsumer<Answer> answers;
+    private final Runnable onResult;
     private final Backoff backoff = new Backoff();
-    /** Oldest first. While no request is under way, all of them are in doubt, and their oldest messages may have expired already. */
-    private final Deque<InFlightBatch> flights = new ArrayDeque<>();
-    /** Its next number is that of the oldest flight. */
+    /** Oldest first. While no request is in flight, all of them are in doubt, and their oldest messages may have expired already. */
+    private final Deque<InFlightBatch> batches = new ArrayDeque<>();
+    /** Its next number is that of the oldest batch. */
     private Sequence sequence = new Sequence();
-    /** A request that was given up may still arrive with numbers beyond the flights, so no new batch may lead up to them. */
-    private boolean epochIsSpent;
+    /** An abandoned request may still arrive with higher numbers than the batches have, so a new batch must not use this epoch. */
+    private boolean needsNewEpoch;
 
-    private int inFlight;
+    private int requestsInFlight;
     private int batchBytes;
-    /** Less than the maximum while the sender looks for the message that spoils a batch. */
+    /** Less than the maximum while the sender searches for the message that made the server refuse a batch. */
     private int batchMessages = BATCH_MESSAGES_MAX;
 
     private long notBeforeNanos = System.nanoTime();
     private long noPipeliningUntilNanos = notBeforeNanos;
     private @Nullable IOException lastFailure;
 
-    /**
-     * What all senders of a producer use.
-     *
-     * @param headers of every request
-     * @param pipeliningPause for how long no batch follows another after a failure
-     */
-    record Settings(
-            ClientContext context,
-            SenderThreads threads,
-            Semaphore buffer,
-            Map<String, String> headers,
-            int batchBytes,
-            int requestsPerPartition,
-            Duration pipeliningPause) {}
-
-    /** @param answers sees every response, with the System.nanoTime at which its request began */
-    PartitionSender(
-            Settings shared, WireFormat form, String topicPath, int partition, ObjLongConsumer<Answer> answers) {
-        this.shared = shared;
-        this.form = form;
-        this.eventsPath = topicPath + "/events";
-        this.path = eventsPath + "?partition_id=" + partition;
+    /** @param onResult runs whenever an attempt has ended */
+    PartitionSender(ProducerContext producer, RequestDispatcher dispatcher, int partition, Runnable onResult) {
+        this.producer = producer;
+        this.dispatcher = dispatcher;
         this.partition = partition;
-        this.queue = new SendQueue(shared.buffer());
-        this.answers = answers;
-        this.batchBytes = shared.batchBytes();
+        this.queue = new SendQueue(producer.buffer());
+        this.onResult = onResult;
+        this.batchBytes = producer.batchBytes();
     }
 
     SendQueue queue() {
         return queue;
     }
 
+    int partition() {
+        return partition;
+    }
+
     void add(PendingMessage message) {
-        if (queue.add(message)) {
-            shared.threads().execute(this);
+        wake(queue.add(message));
+    }
+
+    private void wake(Wakeup reason) {
+        if (reason != Wakeup.NONE) {
+            dispatcher.ready(this, reason == Wakeup.FULL_BATCH);
         }
     }
 
-    @Override
-    public void run() {
+    /** Returns the next attempt, whose result must be passed to {@link #complete}, or null if there is nothing to send now. */
+    synchronized @Nullable Attempt poll() {
+        Attempt attempt = null;
         try {
-            Attempt attempt = next(null);
-            while (attempt != null) {
-                attempt = next(send(attempt));
-            }
-        } catch (InterruptedException closed) {
-            queue.abort();
+            attempt = requestsInFlight == 0 ? oldest() : follower();
+        } catch (RuntimeException | Error e) {
+            crashed(e);
         }
+        if (attempt != null) {
+            requestsInFlight++;
+        }
+        scheduleNextPoll();
+        return attempt;
     }
 
-    private Result send(Attempt attempt) throws InterruptedException {
-        long sentNanos = System.nanoTime();
-        Answer answer = null;
+    synchronized void complete(Result result) {
+        requestsInFlight--;
         try {
-            shared.threads().requestBegins(sentNanos);
-            answer = form.send(
-                    shared.context()::send,
-                    attempt.target(),
-                    attempt.headers(),
-                    attempt.flight().batch,
-                    attempt.timeout());
-            JsonNode confirmation = answer.json().path("confirmations").path(0);
-            if (!confirmation.has("end_offset")) {
-                throw new IOException("The reply has no confirmation. Is this the address of a Keptlog server?");
-            }
-            return new Result(attempt, sentNanos, answer, confirmation, null);
-        } catch (IOException | RuntimeException | Error e) {
-            return new Result(
-                    attempt,
-                    sentNanos,
-                    e instanceof ServerRefused refused ? refused.answer() : answer,
-                    Answer.NOTHING,
-                    e);
-        } finally {
-            shared.threads().requestEnded();
+            apply(result);
+        } catch (RuntimeException | Error e) {
+            crashed(e);
         }
+        scheduleNextPoll();
     }
 
-    /** Takes in the result of this thread's request, and returns its next one, or null if the thread is free. */
-    private synchronized @Nullable Attempt next(@Nullable Result ended) {
-        for (Result result = ended; ; result = null) {
-            boolean yields = false;
-            try {
-                if (result != null) {
-                    takeIn(result);
-                    yields = shared.threads().othersWait();
-                }
-                Attempt attempt = yields ? null : inFlight == 0 ? oldest() : follower();
-                if (attempt != null) {
-                    inviteFollower();
-                    inFlight++;
-                    return attempt;
-                }
-                if (inFlight > 0) {
-                    inviteFollower();
-                }
-            } catch (RuntimeException | Error e) {
-                // Without a result, the callers would wait for ever.
-                crashed(e);
-            }
-            if (queue.senderLeaves()) {
-                return null;
-            }
-            long pauseNanos = notBeforeNanos - System.nanoTime();
-            if (pauseNanos > 0) {
-                // A pause holds no thread, which other partitions may need.
-                CompletableFuture.delayedExecutor(
-                                Math.min(pauseNanos, CHECK_INTERVAL_NANOS), TimeUnit.NANOSECONDS, shared.threads())
-                        .execute(this);
-                return null;
-            }
-            if (yields) {
-                shared.threads().execute(this);
-                return null;
-            }
+    /** Every change of state ends here, so a partition with messages always has a request in flight, a timer, or a place in the dispatcher's queue. */
+    private void scheduleNextPoll() {
+        long backoffNanos = notBeforeNanos - System.nanoTime();
+        if (requestsInFlight > 0) {
+            wake(queue.wakeOn(mayPipeline() ? Wakeup.FULL_BATCH : Wakeup.NONE, followFromBytes()));
+        } else if (backoffNanos <= 0) {
+            wake(queue.wakeOn(Wakeup.ANY_MESSAGE, 0));
+        } else if (queue.wakeOn(Wakeup.ANY_MESSAGE, 0) != Wakeup.NONE) {
+            CompletableFuture.delayedExecutor(
+                            Math.min(backoffNanos, EXPIRY_CHECK_NANOS), TimeUnit.NANOSECONDS, Runnable::run)
+                    .execute(() -> wake(Wakeup.ANY_MESSAGE));
         }
     }
 
@@ -187,63 +134,67 @@ final class PartitionSender implements Runnable {
         if (System.nanoTime() - notBeforeNanos < 0) {
             return null;
         }
-        if (flights.isEmpty()) {
-            List<PendingMessage> batch = queue.drain(batchMessages, batchBytes);
-            if (batch.isEmpty()) {
+        if (batches.isEmpty()) {
+            List<PendingMessage> messages = queue.drain(batchMessages, batchBytes);
+            if (messages.isEmpty()) {
                 return null;
             }
-            if (epochIsSpent) {
-                restart();
+            if (needsNewEpoch) {
+                startNewEpoch();
             }
-            flights.add(new InFlightBatch(batch));
+            batches.add(new InFlightBatch(messages));
         }
-        return attempt(flights.getFirst(), 0);
+        return attempt(batches.getFirst(), 0);
     }
 
     private @Nullable Attempt follower() {
-        if (!mayBeFollowed() || !queue.hasFollower(followFromBytes())) {
+        if (!mayPipeline() || !queue.hasFollower(followFromBytes())) {
             return null;
         }
-        int ahead = messagesInFlights();
-        List<PendingMessage> batch = queue.drain(batchMessages, batchBytes);
-        if (batch.isEmpty()) {
+        int ahead = messagesInBatches();
+        List<PendingMessage> messages = queue.drain(batchMessages, batchBytes);
+        if (messages.isEmpty()) {
             return null;
         }
-        flights.add(new InFlightBatch(batch));
-        return attempt(flights.getLast(), ahead);
+        batches.add(new InFlightBatch(messages));
+        return attempt(batches.getLast(), ahead);
     }
 
-    private void inviteFollower() {
-        if (mayBeFollowed() && queue.invite(followFromBytes())) {
-            shared.threads().execute(this);
-        }
+    /** @param ahead how many messages the batches before this one have */
+    private Attempt attempt(InFlightBatch batch, int ahead) {
+        return new Attempt(
+                this,
+                batch,
+                sequence.stampAfter(ahead),
+                ahead > 0,
+                batches.getLast().last().deadlineNanos);
     }
 
     private int followFromBytes() {
         return Math.min(batchBytes, FOLLOW_FROM_BYTES);
     }
 
-    private boolean mayBeFollowed() {
+    private boolean mayPipeline() {
         long nowNanos = System.nanoTime();
-        if (flights.isEmpty()
-                || flights.size() >= shared.requestsPerPartition()
+        if (batches.isEmpty()
+                || batches.size() >= producer.requestsPerPartition()
                 || nowNanos - noPipeliningUntilNanos < 0
                 || batchMessages < BATCH_MESSAGES_MAX) {
             return false;
         }
-        for (InFlightBatch flight : flights) {
-            // Messages expire only while no request is under way.
-            if (!flight.isSmooth() || !flight.hasSequence() || nowNanos - flight.last().deadlineNanos >= 0) {
+        for (InFlightBatch batch : batches) {
+            // Messages expire only while no request is in flight.
+            if (batch.hasFailed() || !batch.hasSequence() || nowNanos - batch.last().deadlineNanos >= 0) {
                 return false;
             }
         }
         return true;
     }
 
-    private int messagesInFlights() {
+    private int messagesInBatches() {
         int messages = 0;
-        for (InFlightBatch flight : flights) {
-            messages += flight.batch.size();
+        for (InFlightBatch batch : batches) {
+            messages += batch.messages.size();
         }
         return messages;
     }
@@ -256,56 +207,29 @@ final class PartitionSender implements Runnable {
         String last = lastFailure == null ? "" : " The last failure was: " + lastFailure.getMessage();
         var timeout = new KeptlogException("timeout", 0, "The delivery timeout has passed." + last, lastFailure);
         if (expired < queue.inFlight()) {
-            // The rest of the flights can only be repeated together with these.
+            // The batches stay, because their other messages can only be repeated together with these.
             queue.fail(expired, timeout);
         } else {
             fail(expired, timeout);
         }
     }
 
-    /** @param ahead messages of the flights before this one */
-    private Attempt attempt(InFlightBatch flight, int ahead) {
-        Map<String, String> headers = new HashMap<>(shared.headers());
-        PendingMessage first = flight.first();
-        if (flight.hasSequence()) {
-            sequence.stamp(headers, ahead);
-        } else {
-            // The server removes the quotes, which keep spaces and quotes at the ends of the key.
-            headers.put("Idempotency-Key", '"' + first.idempotencyKey + '"');
-        }
-        // Only the server finds the first try of an idempotency key after partitions were added.
-        String target = flight.hasSequence() || first.namesPartition ? path : eventsPath;
-        long leftNanos = flights.getLast().last().deadlineNanos - System.nanoTime();
-        long timeoutNanos =
-                Math.min(shared.context().requestTimeout().toNanos(), Math.max(leftNanos, CHECK_INTERVAL_NANOS));
-        // A server before 0.2.0 refuses the parameter, as it does every unknown one.
-        return new Attempt(
-                flight,
-                ahead > 0 ? target + "&follows=true" : target,
-                headers,
-                Duration.ofNanos(timeoutNanos),
-                ahead > 0);
-    }
-
-    private void takeIn(Result result) {
-        inFlight--;
-        InFlightBatch flight = result.attempt().flight();
-        if (!flights.contains(flight)) {
+    private void apply(Result result) {
+        InFlightBatch batch = result.attempt().batch();
+        if (!batches.contains(batch)) {
             // Its messages have failed meanwhile.
             return;
         }
-        flight.result = result;
-        if (result.answer() != null) {
-            answers.accept(result.answer(), result.sentNanos());
-        }
-        while (!flights.isEmpty()) {
-            Result oldest = flights.getFirst().result;
-            if (oldest == null || (oldest.failure() != null && inFlight > 0)) {
+        batch.result = result;
+        onResult.run();
+        while (!batches.isEmpty()) {
+            Result oldest = batches.getFirst().result;
+            if (oldest == null || (oldest.failure() != null && requestsInFlight > 0)) {
                 return;
             } else if (oldest.failure() == null) {
                 confirm(oldest.confirmation());
             } else if (oldest.failure() instanceof IOException failure) {
-                failed(oldest.attempt(), failure);
+                failed(oldest, failure);
             } else {
                 crashed(oldest.failure());
             }
@@ -320,15 +244,15 @@ final class PartitionSender implements Runnable {
                             "sequence_reused", 0, "The server has other messages under the same numbers.", null));
             return;
         }
-        InFlightBatch flight = flights.removeFirst();
-        sequence.advance(flight.hasSequence() ? flight.batch.size() : 0);
+        InFlightBatch batch = batches.removeFirst();
+        sequence.advance(batch.hasSequence() ? batch.messages.size() : 0);
         lastFailure = null;
         batchMessages = Math.min(BATCH_MESSAGES_MAX, 2 * batchMessages);
         backoff.reset();
         long end = confirmation.path("end_offset").asLong();
-        boolean exact = end - confirmation.path("base_offset").asLong() == flight.batch.size();
+        boolean exact = end - confirmation.path("base_offset").asLong() == batch.messages.size();
         queue.confirm(
-                messagesInFlights(),
+                messagesInBatches(),
                 new Receipt.Batch(
                         confirmation.path("partition_id").asInt(partition),
                         Durability.of(confirmation.path("durability")),
@@ -337,69 +261,73 @@ final class PartitionSender implements Runnable {
                 exact ? end : -1);
     }
 
-    /** The oldest flight has failed, and no request is under way. */
-    private void failed(Attempt attempt, IOException failure) {
+    /** The oldest batch has failed, and no request is in flight. */
+    private void failed(Result result, IOException failure) {
+        markBatchesInDoubt();
+        requeueBatchesNotInDoubt();
+        if (result.sendAgain()) {
+            return;
+        }
         lastFailure = failure;
-        noPipeliningUntilNanos = System.nanoTime() + shared.pipeliningPause().toNanos();
-        markFlightsInDoubt();
-        keepOnlyFlightsInDoubt();
-        InFlightBatch flight = attempt.flight();
-        if (!attempt.follows()
+        noPipeliningUntilNanos = System.nanoTime() + producer.pipeliningPause().toNanos();
+        InFlightBatch batch = result.attempt().batch();
+        boolean follows = result.attempt().follows();
+        if (!follows
                 && failure instanceof ServerRefused refused
-                && (renumbered(flight, refused) || divided(flight, refused))) {
+                && (resetSequence(batch, refused) || splitBatch(batch, refused))) {
             return;
         }
         if (Retry.isTransient(failure)) {
-            pause(failure);
-        } else if (!attempt.follows()) {
+            backOff(failure);
+        } else if (!follows) {
             // A follower may only have come too early, so its next attempt decides.
-            fail(flight.inDoubt ? queue.inFlight() : flight.batch.size(), KeptlogException.of(failure));
+            fail(batch.inDoubt ? queue.inFlight() : batch.messages.size(), KeptlogException.of(failure));
         }
     }
 
     /**
-     * A confirmation behind a failure is asked for again, because the server may have lost both since. A proxy may have repeated a request, so
-     * that the server stored it and turned its copy away; such a batch and its followers must keep their numbers.
+     * A batch that was confirmed after a failed one is repeated too, because the server may have lost both since. A batch that got a transient
+     * refusal is in doubt if a later one is: a proxy may have sent it twice, so that the server stored it and refused only the copy.
      */
-    private void markFlightsInDoubt() {
+    private void markBatchesInDoubt() {
         boolean confirmed = false;
         boolean laterInDoubt = false;
-        for (Iterator<InFlightBatch> all = flights.descendingIterator(); all.hasNext(); ) {
-            InFlightBatch flight = all.next();
-            Result result = flight.result;
+        for (Iterator<InFlightBatch> all = batches.descendingIterator(); all.hasNext(); ) {
+            InFlightBatch batch = all.next();
+            Result result = batch.result;
             if (result != null) {
                 confirmed |= result.failure() == null;
-                flight.inDoubt |= confirmed || !result.changedNothing() || (laterInDoubt && result.wasTurnedAway());
+                batch.inDoubt |= confirmed || !result.changedNothing() || (laterInDoubt && result.isTransientRefusal());
             }
-            laterInDoubt |= flight.inDoubt;
-            flight.result = null;
+            laterInDoubt |= batch.inDoubt;
+            batch.result = null;
         }
     }
 
-    /** A batch that is certainly not stored goes back into the queue, and so do those behind it, which cannot be stored without it. */
-    private void keepOnlyFlightsInDoubt() {
-        boolean behindAGap = false;
-        for (Iterator<InFlightBatch> all = flights.iterator(); all.hasNext(); ) {
-            InFlightBatch flight = all.next();
-            behindAGap |= !flight.inDoubt;
-            if (behindAGap) {
-                epochIsSpent |= flight.inDoubt;
-                queue.requeue(flight.batch.size());
+    /** A batch that is certainly not stored goes back into the queue, and so do those after it, which cannot be stored without it. */
+    private void requeueBatchesNotInDoubt() {
+        boolean afterAGap = false;
+        for (Iterator<InFlightBatch> all = batches.iterator(); all.hasNext(); ) {
+            InFlightBatch batch = all.next();
+            afterAGap |= !batch.inDoubt;
+            if (afterAGap) {
+                needsNewEpoch |= batch.inDoubt;
+                queue.requeue(batch.messages.size());
                 all.remove();
             }
         }
     }
 
-    private void pause(IOException failure) {
+    private void backOff(IOException failure) {
         notBeforeNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(backoff.nextMillis(failure));
     }
 
-    /** Whether no flight is in the log, so that all can go again under other numbers. */
-    private boolean renumbered(InFlightBatch oldest, ServerRefused refused) {
+    /** Handles a refusal of the producer's id or sequence. Returns true if no batch is in the log, so that all can be sent with new numbers. */
+    private boolean resetSequence(InFlightBatch oldest, ServerRefused refused) {
         if (refused.isCode("producer_fenced")) {
             // Somebody else writes under this id.
             sequence = new Sequence();
-            pause(refused);
+            backOff(refused);
             return !oldest.inDoubt;
         }
         long lost = sequence.next() - refused.error().path("expected_sequence").asLong(Long.MAX_VALUE);
@@ -409,41 +337,41 @@ final class PartitionSender implements Runnable {
         ClientContext.LOG.log(
                 Level.WARNING,
                 "The server has lost messages that it had confirmed, by a power failure or a restore: messages=" + lost
-                        + " path=" + path);
-        restart();
+                        + " path=" + dispatcher.eventsPath() + "?partition_id=" + partition);
+        startNewEpoch();
         queue.requeue(queue.inFlight());
         return true;
     }
 
-    /** Whether smaller batches may pass, so that one bad message does not take the others along. */
-    private boolean divided(InFlightBatch oldest, ServerRefused refused) {
-        if (oldest.batch.size() == 1 || oldest.inDoubt) {
+    /** Halves the next batch if that may help, so that one bad message does not fail the others. Returns whether it did. */
+    private boolean splitBatch(InFlightBatch oldest, ServerRefused refused) {
+        if (oldest.messages.size() == 1 || oldest.inDoubt) {
             return false;
         }
         if (refused.status() == HttpURLConnection.HTTP_ENTITY_TOO_LARGE) {
-            batchBytes =
-                    oldest.batch.stream().mapToInt(PendingMessage::bodyBytes).sum() / 2;
+            batchBytes = oldest.bodyBytes / 2;
             return true;
         }
         if (refused.error().path("field").asString("").startsWith("events[")) {
-            batchMessages = oldest.batch.size() / 2;
+            batchMessages = oldest.messages.size() / 2;
             return true;
         }
         return false;
     }
 
+    /** Fails messages after a bug or a lack of memory in the client, because their callers would otherwise wait for ever. */
     private void crashed(Throwable why) {
         fail(Math.max(1, queue.inFlight()), new KeptlogException("client_error", 0, why.toString(), why));
     }
 
     private void fail(int messages, KeptlogException why) {
-        restart();
+        startNewEpoch();
         queue.fail(messages, why);
     }
 
-    private void restart() {
+    private void startNewEpoch() {
         sequence.restart();
-        epochIsSpent = false;
-        flights.clear();
+        needsNewEpoch = false;
+        batches.clear();
     }
 }

@@ -13,21 +13,24 @@ final class PendingMessage {
     final long deadlineNanos;
     final @Nullable String idempotencyKey;
     final boolean namesPartition;
-    /**
-     * Otherwise {@link #bytes} are JSON. A message with an idempotency key needs that, because its repeat may come from another release. So does one
-     * that no record can hold, and the server then says what is wrong with it.
-     */
+    /** False if no record can hold the message. Its bytes are then JSON, and the server says what is wrong with it. */
     final boolean isRecord;
 
     final byte[] bytes;
+    /** For a record with an idempotency key: its JSON after the payload, which the record cannot reproduce exactly. Otherwise null. */
+    final byte @Nullable [] jsonTail;
+    /** For a record with an idempotency key: see {@link JsonEvents#fingerprint}. */
+    final long fingerprint;
 
     PendingMessage(Message message, long deadlineNanos) {
         this.deadlineNanos = deadlineNanos;
         this.idempotencyKey = message.idempotencyKey();
         this.namesPartition = message.partition().isPresent();
-        byte[] record = idempotencyKey == null ? Records.of(message) : null;
+        byte[] record = Records.of(message);
         this.isRecord = record != null;
         this.bytes = record != null ? record : JsonEvents.of(message);
+        this.jsonTail = isRecord && idempotencyKey != null ? JsonEvents.tail(message) : null;
+        this.fingerprint = jsonTail == null ? 0 : JsonEvents.fingerprint(message.payload(), jsonTail);
     }
 
     /** Its part of a request's body. */
@@ -36,6 +39,6 @@ final class PendingMessage {
     }
 
     int bufferBytes() {
-        return bytes.length + OVERHEAD_BYTES;
+        return bytes.length + (jsonTail == null ? 0 : jsonTail.length) + OVERHEAD_BYTES;
     }
 }

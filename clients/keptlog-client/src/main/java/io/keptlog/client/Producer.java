@@ -14,8 +14,8 @@ import java.util.stream.Stream;
 
 /**
  * Sends messages to any topic. Thread-safe, and fastest when all threads share one.
- * <p>A lone message leaves at once; messages that arrive while a request is under way form the next batch, and a large batch leaves
- * without waiting for the reply. The producer retries by itself, without duplicates, and keeps the order of each partition. Messages without a key are spread over the partitions.
+ * <p>A lone message is sent at once. Messages that arrive while a request is in flight share the next one, whatever their partitions, and a full
+ * request does not wait for the reply. The producer retries by itself, without duplicates, and keeps the order of each partition. Messages without a key are spread over the partitions.
  * <p>Futures complete on the producer's threads, in the order of each partition. A callback must not wait for another receipt; use an
  * {@code Async} method of the future for slow work. Cancelling a future does not take its message back.
  */
@@ -23,7 +23,7 @@ public final class Producer implements AutoCloseable {
     private final Map<Name, TopicProducer> topics = new ConcurrentHashMap<>();
     private final NamedThreads threads = new NamedThreads("keptlog-producer", true);
     private final ClientContext.Resource resource = new ClientContext.Resource(false, () -> {}, this::close);
-    private final PartitionSender.Settings shared;
+    private final ProducerContext shared;
     private final int bufferBytes;
     private final Duration maxBlock;
     private final Duration deliveryTimeout;
@@ -40,14 +40,15 @@ public final class Producer implements AutoCloseable {
         if (settings.durability != Durability.REPLICATED) {
             headers.put("Keptlog-Durability", settings.durability.wireName());
         }
-        shared = new PartitionSender.Settings(
+        shared = new ProducerContext(
                 settings.context,
                 pool,
                 new Semaphore(bufferBytes, true),
                 Map.copyOf(headers),
                 settings.batchBytes,
                 settings.requestsPerPartition,
-                settings.pipeliningPause);
+                settings.pipeliningPause,
+                settings.slowRequest);
     }
 
     /**
@@ -137,7 +138,7 @@ public final class Producer implements AutoCloseable {
     }
 
     private Duration longestDelivery() {
-        return deliveryTimeout.plus(shared.context().requestTimeout().multipliedBy(2));
+        return deliveryTimeout.plus(shared.client().requestTimeout().multipliedBy(2));
     }
 
     private boolean awaitResults(Duration timeout) throws InterruptedException {
@@ -176,7 +177,7 @@ public final class Producer implements AutoCloseable {
         } finally {
             shared.threads().shutdownNow();
             abort();
-            shared.context().closed(resource);
+            shared.client().closed(resource);
         }
     }
 
@@ -187,6 +188,7 @@ public final class Producer implements AutoCloseable {
         private int batchBytes = 1 << 20;
         private int requestsPerPartition = 4;
         private Duration pipeliningPause = Duration.ofSeconds(30);
+        private Duration slowRequest = Duration.ofMillis(10);
         private Duration maxBlock = Duration.ofSeconds(60);
         private Duration deliveryTimeout = Duration.ofMinutes(2);
         private Durability durability = Durability.REPLICATED;
@@ -207,16 +209,22 @@ public final class Producer implements AutoCloseable {
             return this;
         }
 
-        /** How many requests may be under way for one partition, from 1 to 5. Any number keeps the order. The default is 4. */
+        /** How many requests may be in flight for one partition, from 1 to 5. Any number keeps the order. The default is 4. */
         public Builder requestsPerPartition(int requests) {
             // A partition can repeat a producer's last five confirmations.
             requestsPerPartition = Require.between(requests, 1, 5, "requestsPerPartition");
             return this;
         }
 
-        /** For how long a partition has only one request under way after a failure. */
+        /** For how long a partition has only one request in flight after a failure. */
         Builder pipeliningPause(Duration time) {
             pipeliningPause = time;
+            return this;
+        }
+
+        /** How long a request may take before the next one stops waiting for it. */
+        Builder slowRequest(Duration time) {
+            slowRequest = time;
             return this;
         }
 
@@ -226,7 +234,7 @@ public final class Producer implements AutoCloseable {
             return this;
         }
 
-        /** How long after {@link Producer#send} a message is retried. A request that is under way may still end. The default is 2 min. */
+        /** How long after {@link Producer#send} a message is retried. A request that is in flight may still end. The default is 2 min. */
         public Builder deliveryTimeout(Duration timeout) {
             deliveryTimeout = Require.positive(timeout, "deliveryTimeout");
             return this;

@@ -10,11 +10,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * The messages for one partition that have no result yet, oldest first. Any thread adds; one sender at a time exposes and finishes the
+ * The messages for one partition that have no result yet, oldest first. Any thread adds. The {@link PartitionSender} drains and finishes the
  * oldest, so results come in the order of the messages. Futures complete outside the lock.
  */
 final class SendQueue {
-    /** A queue grows only while it holds at most so many times the free part of the buffer, so stalled partitions leave room for the others. */
+    /** A queue grows only while it holds at most this many times the free part of the buffer, so stalled partitions leave room for the others. */
     private static final int SHARE = 7;
     /** Other queues free bytes without waking this one. */
     private static final long CHECK_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
@@ -26,13 +26,20 @@ final class SendQueue {
     private final Deque<PendingMessage> unsent = new ArrayDeque<>();
     private final AtomicLong heldBytes = new AtomicLong();
     private long unsentBytes;
-    /** With so many unsent bytes, another sender starts. */
-    private long invitedFromBytes = Long.MAX_VALUE;
+    private Wakeup wanted = Wakeup.ANY_MESSAGE;
+    private int fullBatchBytes;
 
     private long added;
     private long finished;
-    private int senders;
     private boolean aborted;
+
+    /** When the partition's sender wants to be polled. */
+    enum Wakeup {
+        NONE,
+        ANY_MESSAGE,
+        /** There are enough unsent bytes for a follower. */
+        FULL_BATCH
+    }
 
     /** @param buffer gets the bytes of finished messages back */
     SendQueue(Semaphore buffer) {
@@ -59,52 +66,50 @@ final class SendQueue {
         return heldBytes.get() > (long) SHARE * buffer.availablePermits();
     }
 
-    /** Returns whether the caller must start a sender. */
-    boolean add(PendingMessage message) {
+    /** Returns the wakeup that this message has triggered, which the caller must pass on. */
+    Wakeup add(PendingMessage message) {
         synchronized (this) {
             if (!aborted) {
                 unsent.add(message);
                 unsentBytes += message.bodyBytes();
                 heldBytes.addAndGet(message.bufferBytes());
                 added++;
-                return startsSender();
+                return takeWakeup();
             }
         }
         buffer.release(message.bufferBytes());
         message.future.completeExceptionally(SendException.notStored("closed", "The producer is closed."));
-        return false;
+        return Wakeup.NONE;
     }
 
-    /** Asks for one more sender, as soon as there is a follower of so many bytes. Returns whether the caller must start it now. */
-    synchronized boolean invite(int bytes) {
-        invitedFromBytes = bytes;
-        return startsSender();
+    /** Asks for one wakeup. Returns it if its condition holds now; otherwise {@link #add} returns it later. */
+    synchronized Wakeup wakeOn(Wakeup condition, int fullBytes) {
+        wanted = condition;
+        fullBatchBytes = fullBytes;
+        return takeWakeup();
     }
 
-    private boolean startsSender() {
-        if (senders > 0 && !hasFollower(invitedFromBytes)) {
-            return false;
+    private Wakeup takeWakeup() {
+        Wakeup condition = wanted;
+        boolean holds =
+                switch (condition) {
+                    case NONE -> false;
+                    case ANY_MESSAGE -> !inFlight.isEmpty() || !unsent.isEmpty();
+                    case FULL_BATCH -> hasFollower(fullBatchBytes);
+                };
+        if (!holds) {
+            return Wakeup.NONE;
         }
-        invitedFromBytes = Long.MAX_VALUE;
-        senders++;
-        return true;
+        wanted = Wakeup.NONE;
+        return condition;
     }
 
-    /** Whether so many bytes are unsent, and the next batch has sequence numbers. */
+    /** Whether at least this many bytes are unsent, and the next batch has sequence numbers. */
     synchronized boolean hasFollower(long bytes) {
         return unsentBytes >= bytes && !unsent.isEmpty() && unsent.getFirst().idempotencyKey == null;
     }
 
-    /** If this returns true, the sender must end. The last one stays while there are messages. */
-    synchronized boolean senderLeaves() {
-        if (senders == 1 && !(inFlight.isEmpty() && unsent.isEmpty())) {
-            return false;
-        }
-        senders--;
-        return true;
-    }
-
-    /** The oldest unsent messages, for a request: at least one if there is any. One with an idempotency key goes alone. They stay in the queue. */
+    /** Marks the oldest unsent messages as in flight and returns them: at least one, if there is any. One with an idempotency key goes alone. */
     synchronized List<PendingMessage> drain(int messagesMax, int bytesMax) {
         List<PendingMessage> batch = new ArrayList<>(Math.min(messagesMax, unsent.size()));
         long bytes = 0;
@@ -123,7 +128,7 @@ final class SendQueue {
         return batch;
     }
 
-    /** The server has not stored so many of the newest exposed messages. */
+    /** Marks the newest messages in flight as unsent again, because the server has not stored them. */
     synchronized void requeue(int count) {
         for (int i = 0; i < count && !inFlight.isEmpty(); i++) {
             unsent.addFirst(inFlight.removeLast());
@@ -152,7 +157,7 @@ final class SendQueue {
         return count;
     }
 
-    /** Confirms the exposed messages but the {@code later} newest. The last of them is the one before {@code endOffset}, or that is -1. */
+    /** Confirms the messages in flight, except for the {@code later} newest. {@code endOffset} is exclusive, or -1 if their offsets are unknown. */
     void confirm(int later, Receipt.Batch receipt, long endOffset) {
         List<PendingMessage> done;
         synchronized (this) {
@@ -164,7 +169,7 @@ final class SendQueue {
         finished(done.size());
     }
 
-    /** Fails the oldest messages: those that are exposed as unknown, the others as not stored. */
+    /** Fails the oldest messages: those in flight as UNKNOWN, the others as NOT_STORED. */
     void fail(int count, KeptlogException why) {
         int unknown;
         List<PendingMessage> done;
@@ -218,7 +223,7 @@ final class SendQueue {
         return added;
     }
 
-    /** Waits until so many messages have their results, and returns false at the deadline. */
+    /** Waits until this many messages have their results, and returns false at the deadline. */
     synchronized boolean awaitFinished(long count, long deadlineNanos) throws InterruptedException {
         while (finished < count) {
             long leftNanos = deadlineNanos - System.nanoTime();

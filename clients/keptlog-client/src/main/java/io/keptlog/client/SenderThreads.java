@@ -12,7 +12,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Runs the senders of one producer. Few threads make large batches, but stalled partitions must not hold them all: while senders wait for a
+ * Runs the requests of one producer. Few threads make large batches, but stalled partitions must not hold them all: while requests wait for a
  * thread, each slow request adds one. Thread-safe.
  */
 final class SenderThreads implements Executor {
@@ -22,12 +22,12 @@ final class SenderThreads implements Executor {
     private static final long SLOW_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
     private final ThreadPoolExecutor pool;
-    /** When each request that is under way began. */
+    /** When each request that is in flight began. */
     private final Map<Thread, Long> requests = new ConcurrentHashMap<>();
 
     private final AtomicBoolean watching = new AtomicBoolean();
 
-    /** @param whenRefused runs if a sender comes after the shutdown */
+    /** @param whenRefused runs if a task comes after the shutdown */
     @SuppressWarnings("ErroneousThreadPoolConstructorChecker") // resize raises the core size.
     SenderThreads(ThreadFactory threads, Runnable whenRefused) {
         pool = new ThreadPoolExecutor(

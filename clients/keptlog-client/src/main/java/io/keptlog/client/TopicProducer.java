@@ -17,9 +17,11 @@ import java.util.stream.Stream;
 
 /** Chooses the partitions of one topic's messages, and holds their senders. Thread-safe. */
 final class TopicProducer {
-    private final PartitionSender.Settings shared;
-    private final String path;
-    private final WireFormat form = new WireFormat();
+    private static final String PARTITIONS_COUNT = "Keptlog-Partitions-Count";
+
+    private final ProducerContext shared;
+    private final ProduceRequests requests;
+    private final RequestDispatcher dispatcher;
     private final Map<Integer, PartitionSender> senders = new ConcurrentHashMap<>();
     /** Messages without a key stay with one partition until a request is answered, so that they form batches. */
     private final AtomicInteger stickyPartition =
@@ -28,22 +30,22 @@ final class TopicProducer {
     private volatile int partitions;
     private long changedNanos = System.nanoTime();
 
-    TopicProducer(PartitionSender.Settings shared, String path) {
+    TopicProducer(ProducerContext shared, String path) {
         this.shared = shared;
-        this.path = path;
+        this.requests = new ProduceRequests(shared, path, this::updatePartitionCount);
+        this.dispatcher = new RequestDispatcher(shared, requests);
     }
 
     /** Asks for the number of partitions by sending no events, because a user who may only send cannot read the topic. */
     void fetchMetadata(long deadlineNanos) {
-        long sentNanos = System.nanoTime();
         Answer answer =
                 ClientContext.call(Retry.within(Duration.ofNanos(deadlineNanos - System.nanoTime())), isRetry -> {
                     long leftNanos = Math.max(deadlineNanos - System.nanoTime(), TimeUnit.SECONDS.toNanos(2));
-                    Duration timeout = Duration.ofNanos(Math.min(
-                            leftNanos, shared.context().requestTimeout().toNanos()));
-                    return form.send(shared.context()::send, path + "/events", shared.headers(), List.of(), timeout);
+                    Duration timeout = Duration.ofNanos(
+                            Math.min(leftNanos, shared.client().requestTimeout().toNanos()));
+                    return requests.sendEmpty(timeout);
                 });
-        if (!updatePartitionCount(answer, sentNanos)) {
+        if (answer.header(PARTITIONS_COUNT).isEmpty()) {
             throw new KeptlogException(
                     "http_error",
                     answer.status(),
@@ -53,17 +55,16 @@ final class TopicProducer {
     }
 
     /** A slow reply may have a number from before the last change, which would move keys back. */
-    private synchronized boolean updatePartitionCount(Answer answer, long sentNanos) {
-        List<String> header = answer.header("Keptlog-Partitions-Count");
+    private synchronized void updatePartitionCount(Answer answer, long sentNanos) {
+        List<String> header = answer.header(PARTITIONS_COUNT);
         if (header.isEmpty()) {
-            return false;
+            return;
         }
         int count = Integer.parseInt(header.get(0));
         if (count > partitions || (count < partitions && sentNanos - changedNanos >= 0)) {
             partitions = count;
             changedNanos = System.nanoTime();
         }
-        return true;
     }
 
     /** A message stays in the partition that it gets here, also if partitions are added before it is stored. */
@@ -92,11 +93,12 @@ final class TopicProducer {
     }
 
     private PartitionSender newSender(int partition) {
-        return new PartitionSender(shared, form, path, partition, (answer, sentNanos) -> {
-            var unused = updatePartitionCount(answer, sentNanos);
-            stickyPartition.updateAndGet(
-                    now -> Integer.remainderUnsigned(now, Math.max(1, partitions)) == partition ? now + 1 : now);
-        });
+        return new PartitionSender(
+                shared,
+                dispatcher,
+                partition,
+                () -> stickyPartition.updateAndGet(
+                        now -> Integer.remainderUnsigned(now, Math.max(1, partitions)) == partition ? now + 1 : now));
     }
 
     Stream<SendQueue> queues() {

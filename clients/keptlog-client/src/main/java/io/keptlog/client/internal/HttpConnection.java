@@ -185,7 +185,7 @@ final class HttpConnection {
             if (MessageSupport.canResponseHaveBody(head.getMethod(), response)) {
                 http.receiveResponseEntity(response);
             }
-            Answer answer = HttpMessages.answer(response, request.onHead());
+            Answer answer = HttpMessages.answer(response, request);
             reusable = wasSent
                     && DefaultConnectionReuseStrategy.INSTANCE.keepAlive(head, response, HttpCoreContext.create());
             return answer;

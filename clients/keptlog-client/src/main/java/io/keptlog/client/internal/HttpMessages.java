@@ -11,7 +11,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.function.Consumer;
+import java.util.function.ObjIntConsumer;
 import org.apache.hc.core5.http.ClassicHttpRequest;
 import org.apache.hc.core5.http.ClassicHttpResponse;
 import org.apache.hc.core5.http.Header;
@@ -82,15 +82,17 @@ final class HttpMessages {
     }
 
     /** Reads the whole body, if the response has one. */
-    static Answer answer(ClassicHttpResponse response, Consumer<Answer> onHead) throws IOException {
+    static Answer answer(ClassicHttpResponse response, Request request) throws IOException {
         Map<String, List<String>> headers = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
         for (Header header : response.getHeaders()) {
             headers.computeIfAbsent(header.getName(), name -> new ArrayList<>(1))
                     .add(header.getValue());
         }
-        onHead.accept(new Answer(response.getCode(), headers, new byte[0]));
+        var head = new Answer(response.getCode(), headers, new byte[0]);
+        request.onHead().accept(head);
+        ObjIntConsumer<byte[]> onPart = head.isSuccess() ? request.onPartialBody() : (bytes, length) -> {};
         HttpEntity entity = response.getEntity();
-        byte[] body = entity == null ? new byte[0] : read(entity.getContent(), entity.getContentLength());
+        byte[] body = entity == null ? new byte[0] : read(entity.getContent(), entity.getContentLength(), onPart);
         if (entity != null && body.length == 0 && entity.getContentLength() < 0 && !entity.isChunked()) {
             // For HttpCore, a connection that ends among the headers ends them.
             throw new EOFException();
@@ -99,7 +101,7 @@ final class HttpMessages {
     }
 
     /** @param declared negative if the length is not known */
-    private static byte[] read(InputStream in, long declared) throws IOException {
+    private static byte[] read(InputStream in, long declared, ObjIntConsumer<byte[]> onPart) throws IOException {
         byte[] body = new byte[(int) (declared < 0 ? UNKNOWN_LENGTH_BYTES : Math.min(declared, TRUSTED_BYTES))];
         int length = 0;
         while (length != declared) {
@@ -115,6 +117,9 @@ final class HttpMessages {
                 return Arrays.copyOf(body, length);
             }
             length += got;
+            if (declared < 0) {
+                onPart.accept(body, length);
+            }
         }
         return body;
     }

@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.function.Consumer;
+import java.util.function.ObjIntConsumer;
 import java.util.stream.Collectors;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -17,15 +18,26 @@ import tools.jackson.databind.json.JsonMapper;
  * @param path with its query, percent-encoded
  * @param timeout for the whole response of one server
  * @param onHead sees each response before its body is read, and so without it
+ * @param onPartialBody sees the bytes so far, and their number, while a successful response of unknown length arrives
  */
 public record Request(
-        String method, String path, Map<String, String> headers, Body body, Duration timeout, Consumer<Answer> onHead) {
+        String method,
+        String path,
+        Map<String, String> headers,
+        Body body,
+        Duration timeout,
+        Consumer<Answer> onHead,
+        ObjIntConsumer<byte[]> onPartialBody) {
     public Request(String method, String path, Map<String, String> headers, Body body, Duration timeout) {
-        this(method, path, headers, body, timeout, head -> {});
+        this(method, path, headers, body, timeout, head -> {}, (bytes, length) -> {});
     }
 
     public Request withOnHead(Consumer<Answer> listener) {
-        return new Request(method, path, headers, body, timeout, listener);
+        return new Request(method, path, headers, body, timeout, listener, onPartialBody);
+    }
+
+    public Request withOnPartialBody(ObjIntConsumer<byte[]> listener) {
+        return new Request(method, path, headers, body, timeout, onHead, listener);
     }
 
     /** Whether repeating the request changes nothing. A poll with {@code auto_commit} is an unsafe GET, so don't send one through this package. */

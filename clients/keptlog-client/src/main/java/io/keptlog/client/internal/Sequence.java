@@ -6,20 +6,27 @@ import java.util.Map;
 
 /** Numbers the messages of one producer in one partition, so that the server recognizes a repeated request. For one thread at a time. */
 public final class Sequence {
-    private final String id = Long.toString(new SecureRandom().nextLong(1, Long.MAX_VALUE));
+    private final long id = new SecureRandom().nextLong(1, Long.MAX_VALUE);
     private int epoch;
     private long next;
 
-    /** Adds the headers for a request that starts with the next message. */
-    public void stamp(Map<String, String> headers) {
-        stamp(headers, 0);
+    /** Identifies one batch. */
+    public record Stamp(long producerId, int epoch, long sequence) {
+        public void addTo(Map<String, String> headers) {
+            headers.put("Keptlog-Producer-Id", Long.toString(producerId));
+            headers.put("Keptlog-Producer-Epoch", Integer.toUnsignedString(epoch));
+            headers.put("Keptlog-Producer-Sequence", Long.toString(sequence));
+        }
     }
 
-    /** The same for a request that starts so many messages later. */
-    public void stamp(Map<String, String> headers, long ahead) {
-        headers.put("Keptlog-Producer-Id", id);
-        headers.put("Keptlog-Producer-Epoch", Integer.toUnsignedString(epoch));
-        headers.put("Keptlog-Producer-Sequence", Long.toString(next + ahead));
+    /** Adds the headers for a request that starts with the next message. */
+    public void stamp(Map<String, String> headers) {
+        stampAfter(0).addTo(headers);
+    }
+
+    /** The stamp of a batch that starts this many messages after the next one. */
+    public Stamp stampAfter(long messages) {
+        return new Stamp(id, epoch, next + messages);
     }
 
     public void advance(long storedMessages) {

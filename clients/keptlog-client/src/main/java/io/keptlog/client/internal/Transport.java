@@ -28,7 +28,6 @@ public final class Transport implements AutoCloseable {
     private final Authenticator authenticator;
     private final Consumer<List<String>> warnings;
     private final Advice advice;
-    /** The index of the server that gets the next request. */
     private final AtomicInteger current = new AtomicInteger();
 
     private volatile boolean hasAnswered;
@@ -81,14 +80,24 @@ public final class Transport implements AutoCloseable {
             }
             hasAnswered = true;
             warnings.accept(answer.header("Keptlog-Warning"));
-            if (UNAVAILABLE.contains(answer.status())) {
-                passOver(index);
-            }
             if (!answer.isSuccess()) {
-                throw new ServerRefused(answer, authenticator.origin(), advice.needsHttps());
+                throw refusal(answer, index);
             }
             return answer;
         }
+    }
+
+    /** The index of the server that gets the next request. */
+    public int currentServer() {
+        return current.get();
+    }
+
+    /** The exception for an error response, or for an error inside a response. If it says that the server is unavailable, the next one takes over. */
+    public ServerRefused refusal(Answer error, int server) {
+        if (UNAVAILABLE.contains(error.status())) {
+            passOver(server);
+        }
+        return new ServerRefused(error, authenticator.origin(), advice.needsHttps());
     }
 
     private void passOver(int index) {

@@ -1,0 +1,223 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import io.keptlog.client.InFlightBatch.Attempt;
+import io.keptlog.client.internal.Answer;
+import io.keptlog.client.internal.Body;
+import io.keptlog.client.internal.Request;
+import io.keptlog.client.internal.ServerRefused;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.net.HttpURLConnection;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.ObjLongConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sends one topic's batches over HTTP, in the best form that the server supports:
+ *
+ * <ul>
+ *   <li>{@code split=batches} for several batches, and for a message with an idempotency key;
+ *   <li>{@code split=records} for one batch, from release 0.2.0 on;
+ *   <li>JSON for anything else.
+ * </ul>
+ *
+ * <p>A server would store a body of an unknown type as one event, but it refuses an unknown value of {@code split}. The client then avoids that form
+ * for a minute. This also works when a load balancer mixes releases. Thread-safe.
+ */
+final class ProduceRequests {
+    /** After this time the server may have been upgraded. */
+    private static final long FALLBACK_NANOS = TimeUnit.MINUTES.toNanos(1);
+    /** Even a message that is about to expire gets a request with a chance. */
+    private static final long TIMEOUT_MIN_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+    /** The server takes more, but reserves memory for each. */
+    private static final int BATCHES_MAX = 256;
+
+    private static final int MISMATCHES_IN_A_ROW_MAX = 3;
+    /** A shorter body fits into a few packets anyway. */
+    private static final int COMPRESS_FROM_BYTES = 4 << 10;
+
+    private final ClientContext client;
+    private final Map<String, String> headers;
+    private final String eventsPath;
+    private final ObjLongConsumer<Answer> onHead;
+    private final AtomicInteger mismatches = new AtomicInteger();
+    private volatile long noBatchesUntilNanos = System.nanoTime();
+    private volatile long noRecordsUntilNanos = System.nanoTime();
+    private volatile long combinedBytesMax;
+    private volatile boolean topicIsCompressed;
+
+    /** @param onHead sees the head of each response before its results count, with the System.nanoTime at which its request was sent */
+    ProduceRequests(ProducerContext producer, String topicPath, ObjLongConsumer<Answer> onHead) {
+        this.client = producer.client();
+        this.headers = producer.headers();
+        this.eventsPath = topicPath + "/events";
+        this.onHead = onHead;
+        this.combinedBytesMax = producer.batchBytes();
+    }
+
+    String eventsPath() {
+        return eventsPath;
+    }
+
+    /** Whether the server is believed to take several batches in one request. */
+    boolean canCombine() {
+        return System.nanoTime() - noBatchesUntilNanos >= 0;
+    }
+
+    /** Whether a request with these attempts can take the next one too, which would make it this long. */
+    boolean canCombine(List<Attempt> attempts, Attempt next, long bytes) {
+        return attempts.size() < BATCHES_MAX
+                && bytes <= combinedBytesMax
+                && isCombinable(attempts.get(0))
+                && isCombinable(next)
+                && canCombine();
+    }
+
+    /** The server may have to hold a follower back, so it has a request of its own. */
+    private static boolean isCombinable(Attempt attempt) {
+        return !attempt.follows() && attempt.batch().isBinary;
+    }
+
+    /** Sends no events, which returns the topic's headers even to a user who may not read it. */
+    Answer sendEmpty(Duration timeout) throws IOException, InterruptedException {
+        return sendBatch(eventsPath, headers, new InFlightBatch(List.of()), timeout);
+    }
+
+    /**
+     * Sends one request, and completes each attempt exactly once, whatever happens.
+     *
+     * @param onPartialResponse runs when some attempts are complete and the others take longer
+     */
+    void send(List<Attempt> attempts, Runnable onPartialResponse) {
+        Attempt first = attempts.get(0);
+        var response = new MultiBatchResponse(client, attempts, onPartialResponse);
+        try {
+            if (attempts.size() > 1 || (!first.batch().hasSequence() && isCombinable(first) && canCombine())) {
+                sendCombined(attempts, response);
+            } else {
+                response.confirmOnly(sendAlone(first));
+            }
+        } catch (InterruptedException e) {
+            response.failRest(new IOException("The producer's thread was interrupted.", e));
+        } catch (IOException | RuntimeException | Error e) {
+            response.failRest(e);
+        }
+    }
+
+    private void sendCombined(List<Attempt> attempts, MultiBatchResponse response)
+            throws IOException, InterruptedException {
+        var body = new MultiBatchBody(attempts);
+        try {
+            Request request = binary(eventsPath + "?split=batches", headers, body, timeout(attempts));
+            response.readAll(exchange(request.withOnPartialBody(response::readPart)));
+        } catch (ServerRefused refused) {
+            if (isUnsupported(refused)) {
+                noBatchesUntilNanos = System.nanoTime() + FALLBACK_NANOS;
+            } else if (refused.status() == HttpURLConnection.HTTP_ENTITY_TOO_LARGE && attempts.size() > 1) {
+                combinedBytesMax = body.length() / 2;
+            } else if (!wasDamagedOnItsWay(refused)) {
+                throw refused;
+            }
+            response.sendAgain(refused);
+        }
+    }
+
+    private Answer sendAlone(Attempt attempt) throws IOException, InterruptedException {
+        InFlightBatch batch = attempt.batch();
+        Map<String, String> all = new HashMap<>(headers);
+        if (batch.hasSequence()) {
+            attempt.stamp().addTo(all);
+        } else {
+            // The server removes the quotes, which keep spaces and quotes at the ends of the key.
+            all.put("Idempotency-Key", '"' + batch.first().idempotencyKey + '"');
+        }
+        String target = batch.isRoutedByServer()
+                ? eventsPath
+                : eventsPath + "?partition_id=" + attempt.sender().partition();
+        // A server before 0.2.0 refuses the parameter, as it does every unknown one.
+        return sendBatch(attempt.follows() ? target + "&follows=true" : target, all, batch, timeout(List.of(attempt)));
+    }
+
+    /** Repeats the request at once if only its form was refused, or it was damaged. Nothing was stored then. */
+    private Answer sendBatch(String target, Map<String, String> headers, InFlightBatch batch, Duration timeout)
+            throws IOException, InterruptedException {
+        // Without split=batches, the server recognises the repeat of an idempotency key by its JSON.
+        boolean binary = batch.isBinary && !headers.containsKey("Idempotency-Key");
+        while (binary && System.nanoTime() - noRecordsUntilNanos >= 0) {
+            String path = target + (target.indexOf('?') < 0 ? "?" : "&") + "split=records";
+            try {
+                return exchange(binary(path, headers, new BatchBody(batch.messages), timeout));
+            } catch (ServerRefused refused) {
+                if (isUnsupported(refused)) {
+                    noRecordsUntilNanos = System.nanoTime() + FALLBACK_NANOS;
+                } else if (!wasDamagedOnItsWay(refused)) {
+                    throw refused;
+                }
+            }
+        }
+        Map<String, String> all = new HashMap<>(headers);
+        all.put("Content-Type", JsonEvents.TYPE);
+        return exchange(new Request("POST", target, all, JsonEvents.body(batch.messages), timeout));
+    }
+
+    /** Long enough for the attempt that has the most time left. */
+    private Duration timeout(List<Attempt> attempts) {
+        long nowNanos = System.nanoTime();
+        long leftNanos = TIMEOUT_MIN_NANOS;
+        for (Attempt attempt : attempts) {
+            leftNanos = Math.max(leftNanos, attempt.deadlineNanos() - nowNanos);
+        }
+        return Duration.ofNanos(Math.min(leftNanos, client.requestTimeout().toNanos()));
+    }
+
+    private Request binary(String path, Map<String, String> headers, Body body, Duration timeout) throws IOException {
+        Map<String, String> all = new HashMap<>(headers);
+        all.put("Content-Type", Records.TYPE);
+        Body compressed = compressed(body);
+        if (compressed != null) {
+            all.put("Content-Encoding", "zstd");
+        }
+        return new Request("POST", path, all, compressed == null ? body : compressed, timeout);
+    }
+
+    private @Nullable Body compressed(Body body) throws IOException {
+        if (!topicIsCompressed || body.length() < COMPRESS_FROM_BYTES || !Codecs.hasZstd()) {
+            return null;
+        }
+        var plain = new ByteArrayOutputStream((int) body.length());
+        body.writeTo(plain);
+        byte[] frame = Codecs.zstd(plain.toByteArray());
+        return frame == null || frame.length >= body.length() ? null : Body.of(frame);
+    }
+
+    private Answer exchange(Request request) throws IOException, InterruptedException {
+        long sentNanos = System.nanoTime();
+        Answer answer = client.send(request.withOnHead(head -> onHead.accept(head, sentNanos)));
+        mismatches.set(0);
+        topicIsCompressed = !answer.header("Keptlog-Stored-Compression").isEmpty();
+        return answer;
+    }
+
+    private static boolean isUnsupported(ServerRefused refused) {
+        return refused.status() == HttpURLConnection.HTTP_UNSUPPORTED_TYPE
+                || (refused.status() == HttpURLConnection.HTTP_BAD_REQUEST
+                        && field(refused).equals("split"));
+    }
+
+    /** Counts the damage, and returns false once it seems permanent. An error that names an event is about a record that was damaged here. */
+    private boolean wasDamagedOnItsWay(ServerRefused refused) {
+        return (refused.isCode("checksum_mismatch") || refused.isCode("invalid_format"))
+                && !field(refused).startsWith("events[")
+                && mismatches.incrementAndGet() <= MISMATCHES_IN_A_ROW_MAX;
+    }
+
+    private static String field(ServerRefused refused) {
+        return refused.error().path("field").asString("");
+    }
+}

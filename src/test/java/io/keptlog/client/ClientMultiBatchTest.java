@@ -1,0 +1,284 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.client.FaultyProxy.Fault;
+import io.keptlog.client.SendException.Outcome;
+import io.keptlog.storage.file.FaultyFiles;
+import io.keptlog.storage.file.FileLayer;
+import io.keptlog.storage.file.InterceptedFiles.Call;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.Timer;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.function.IntFunction;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.test.context.TestConfiguration;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Import;
+import org.springframework.context.annotation.Primary;
+import org.springframework.test.annotation.DirtiesContext;
+
+/** Requests that carry batches for several partitions, against a server of its own whose disk stalls or fails on demand. */
+@Import(ClientMultiBatchTest.Disk.class)
+@DirtiesContext
+class ClientMultiBatchTest extends ClientFixture {
+    private static final String WIDE = "wide";
+    private static final int PARTITIONS = 8;
+    private static final String ALONE = "/events?partition_id=";
+    private static final String COMBINED = "split=batches";
+    private static final Duration NEVER = Duration.ofHours(1);
+
+    @TestConfiguration(proxyBeanMethods = false)
+    static class Disk {
+        @Bean
+        @Primary
+        FaultyFiles faultyFiles() {
+            return new FaultyFiles(FileLayer.system());
+        }
+    }
+
+    @Autowired
+    FaultyFiles files;
+
+    @Autowired
+    MeterRegistry meters;
+
+    @BeforeEach
+    void createTopic() {
+        direct.admin().createTopic(stream, WIDE, PARTITIONS, Map.of("durability", "persisted"));
+    }
+
+    private Producer.Builder patient(KeptlogClient through) {
+        return through.newProducer().slowRequest(NEVER);
+    }
+
+    private static Message text(int partition) {
+        return Message.text("m" + partition).withPartition(partition);
+    }
+
+    /** Sends one message to each partition. Those after the first are sent during its request, so they share the next one. */
+    private List<CompletableFuture<Receipt>> sendTogether(Producer producer, IntFunction<Message> messages) {
+        var release = new CountDownLatch(1);
+        long before = proxy.count(ALONE);
+        proxy.next(ALONE, proxy.holdUntil(release, proxy::pass));
+        List<CompletableFuture<Receipt>> results = new ArrayList<>(List.of(producer.send(stream, WIDE, text(0))));
+        until(() -> proxy.count(ALONE) > before);
+        IntStream.range(1, PARTITIONS).forEach(i -> results.add(producer.send(stream, WIDE, messages.apply(i))));
+        release.countDown();
+        producer.flush();
+        return results;
+    }
+
+    private List<Event> events() {
+        return direct.newReader(stream, WIDE).build().poll(Duration.ZERO).events();
+    }
+
+    private void assertEachIsStoredOnce(List<CompletableFuture<Receipt>> results) {
+        List<String> places =
+                IntStream.range(0, PARTITIONS).mapToObj(i -> i + "/0").toList();
+        assertThat(results)
+                .map(result -> result.join().partition() + "/" + result.join().offset())
+                .isEqualTo(places);
+        assertThat(events())
+                .map(event -> event.partition() + "/" + event.offset())
+                .containsExactlyInAnyOrderElementsOf(places);
+    }
+
+    private static void assertFails(CompletableFuture<Receipt> result, Outcome outcome, String code) {
+        assertThat(result.exceptionNow()).isInstanceOfSatisfying(SendException.class, e -> {
+            assertThat(e.code()).as(e.getMessage()).isEqualTo(code);
+            assertThat(e.outcome()).isEqualTo(outcome);
+        });
+    }
+
+    private Predicate<Path> logOf(int partition) throws Exception {
+        String topic = Integer.toString(call("GET", ClientContext.topicPath(stream, WIDE), "")
+                .path("id")
+                .asInt());
+        String streamId = Integer.toString(
+                call("GET", ClientContext.streamPath(stream), "").path("id").asInt());
+        String directory = "/streams/" + streamId + "/topics/" + topic + "/partitions/" + partition + "/";
+        return path -> path.toString().contains(directory) && path.toString().endsWith(".log");
+    }
+
+    @Test
+    void partitionsThatBecomeReadyDuringARequestShareTheNextOne() {
+        proxy.next(COMBINED, proxy.withHeader("traceparent", "00-1-2-01"));
+        var results = sendTogether(
+                patient(client).build(), i -> i % 2 == 0 ? text(i) : text(i).withIdempotencyKey("key " + i));
+
+        assertEachIsStoredOnce(results);
+        assertThat(results).allMatch(result -> result.join().durability() == Durability.PERSISTED);
+        assertThat(proxy.count(COMBINED)).isOne();
+        assertThat(proxy.count(ALONE)).isOne();
+        assertThat(events()).allSatisfy(event -> {
+            assertThat(event.text()).isEqualTo("m" + event.partition());
+            assertThat(event.headers()).hasSize(event.partition() == 0 ? 0 : 1);
+        });
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"WRITE", "SYNC"})
+    void aStalledPartitionHoldsUpNeitherTheReceiptsNorTheLaterBatchesOfTheOthers(Call stalled) throws Exception {
+        Producer producer = patient(direct).build();
+        FaultyFiles.Hold first = files.hold(Call.SYNC, logOf(0));
+        FaultyFiles.Hold slow = files.hold(stalled, logOf(1));
+        List<CompletableFuture<Receipt>> results = new ArrayList<>();
+        try {
+            results.add(producer.send(stream, WIDE, text(0)));
+            first.awaitArrival();
+            IntStream.range(1, PARTITIONS).forEach(i -> results.add(producer.send(stream, WIDE, text(i))));
+            first.release();
+            slow.awaitArrival();
+
+            for (int i = 2; i < PARTITIONS; i++) {
+                assertThat(results.get(i)).succeedsWithin(Duration.ofSeconds(20));
+                assertThat(producer.send(stream, WIDE, text(i)).join().offset()).isOne();
+            }
+            assertThat(results.get(1)).isNotDone();
+        } finally {
+            first.release();
+            slow.release();
+        }
+        assertThat(results.get(1).join().offset()).isZero();
+    }
+
+    @Test
+    void eachBatchFailsByItselfAndTheMetersCountTheFailure() throws Exception {
+        files.fail(Call.SYNC, logOf(3), 1, () -> new IOException("Input/output error"));
+        Producer producer = patient(client).build();
+        var results = sendTogether(producer, i -> i == 5 ? text(i).withKeyBytes(new byte[9_000]) : text(i));
+
+        assertFails(results.get(3), Outcome.UNKNOWN, "sync_failed");
+        assertFails(results.get(5), Outcome.NOT_STORED, "invalid_key_value_length");
+        assertThat(results)
+                .filteredOn(CompletableFuture::isCompletedExceptionally)
+                .hasSize(2);
+        until(() -> meters.find("http.server.requests").tag("status", "500").timers().stream()
+                        .mapToLong(Timer::count)
+                        .sum()
+                == 1);
+
+        assertFails(sendTogether(producer, ClientMultiBatchTest::text).get(3), Outcome.NOT_STORED, "partition_fenced");
+    }
+
+    @Test
+    void aLostReplyStoresNothingTwice() {
+        proxy.next(COMBINED, proxy.loseReply());
+        assertEachIsStoredOnce(sendTogether(patient(client).build(), ClientMultiBatchTest::text));
+    }
+
+    @Test
+    void aReplyThatBreaksOffLeavesOnlyTheOtherBatchesInDoubt() {
+        proxy.next(COMBINED, (exchange, body) -> {
+            byte[] lines = proxy.forward(exchange, body).body();
+            exchange.sendResponseHeaders(200, 0);
+            exchange.getResponseBody().write(Arrays.copyOf(lines, lines.length - 20));
+        });
+        assertEachIsStoredOnce(sendTogether(patient(client).build(), ClientMultiBatchTest::text));
+        assertThat(proxy.count(COMBINED)).isOne();
+        assertThat(proxy.count(ALONE)).isEqualTo(2);
+    }
+
+    @Test
+    void aRequestThatIsDamagedOrTooLargeForAProxyGoesAgain() {
+        Fault damaged = (exchange, body) -> {
+            body[body.length / 2] ^= 1;
+            proxy.pass(exchange, body);
+        };
+        proxy.next(COMBINED, damaged, (exchange, body) -> exchange.sendResponseHeaders(413, -1));
+        assertEachIsStoredOnce(sendTogether(patient(client).build(), ClientMultiBatchTest::text));
+        assertThat(proxy.count(COMBINED)).isGreaterThan(3);
+    }
+
+    private static Fault olderServer() {
+        return (exchange, body) -> {
+            exchange.sendResponseHeaders(400, 0);
+            exchange.getResponseBody()
+                    .write("{\"code\":\"bad_request\",\"reason\":\"No.\",\"field\":\"split\"}".getBytes(UTF_8));
+        };
+    }
+
+    @Test
+    void anOlderServerGetsARequestForEachPartition() {
+        proxy.next(COMBINED, olderServer());
+        assertEachIsStoredOnce(sendTogether(patient(client).build(), ClientMultiBatchTest::text));
+        assertThat(proxy.count(COMBINED)).isOne();
+        assertThat(proxy.count(ALONE)).isEqualTo(PARTITIONS);
+    }
+
+    @Test
+    void anIdempotencyKeyIsRecognisedWhetherItCameAsJsonOrAsARecord() {
+        Message message = Message.json("{}").withKey("k").withHeader("a", "1").withIdempotencyKey(" \"once\"");
+        Receipt first = client.newProducer().build().send(stream, WIDE, message).join();
+        proxy.next(COMBINED, olderServer());
+        Receipt repeat =
+                client.newProducer().build().send(stream, WIDE, message).join();
+
+        assertThat(proxy.requests).last().asString().endsWith("/events");
+        assertThat(repeat).hasToString(first.toString());
+        assertThat(events()).hasSize(1);
+    }
+
+    @Test
+    void aBatchThatFindsItsBrokerUnavailableMovesToTheNextAfterTheTimeItWasTold() {
+        proxy.next(COMBINED, (exchange, body) -> {
+            exchange.sendResponseHeaders(200, 0);
+            exchange.getResponseBody()
+                    .write("{\"batch\":0,\"status\":503,\"retry_after\":1,\"error\":{\"code\":\"not_primary\"}}\n"
+                            .getBytes(UTF_8));
+        });
+        try (KeptlogClient two =
+                asRoot(proxy.url() + ",http://127.0.0.1:" + port).build()) {
+            long startNanos = System.nanoTime();
+            two.newProducer()
+                    .build()
+                    .send(stream, WIDE, text(1).withIdempotencyKey("k"))
+                    .join();
+            assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isGreaterThan(Duration.ofSeconds(1));
+        }
+        assertThat(proxy.count(COMBINED)).isOne();
+    }
+
+    @Test
+    void theServerRefusesAMalformedBodyAsAWhole() throws Exception {
+        List<String> storedMeanwhile = new ArrayList<>();
+        var captured = new CompletableFuture<List<String>>();
+        proxy.next(COMBINED, (exchange, body) -> {
+            List<String> replies = new ArrayList<>();
+            int second = 8 + (body.length - 12) / (PARTITIONS - 1);
+            // The count, a partition twice, no partition, no records, and lengths beyond the body.
+            int[][] changes = {{4, 0}, {4, 6}, {4, 8}, {4, -1}, {second, 1}, {8, -1}, {32, 0}, {36, -1}, {40, -1}};
+            for (int[] change : changes) {
+                byte[] changed = Records.littleEndian(body.clone())
+                        .putInt(change[0], change[1])
+                        .array();
+                var reply = proxy.forward(exchange, BinaryFormPropertyTest.sealed(changed));
+                replies.add(reply.statusCode() + " " + new String(reply.body(), UTF_8));
+            }
+            storedMeanwhile.addAll(texts(events()));
+            captured.complete(replies);
+            proxy.pass(exchange, body);
+        });
+        assertEachIsStoredOnce(sendTogether(patient(client).build(), ClientMultiBatchTest::text));
+        assertThat(captured.join())
+                .allSatisfy(reply -> assertThat(reply).startsWith("400 ").contains("invalid_format"));
+        assertThat(storedMeanwhile).containsExactly("m0");
+    }
+}
