@@ -54,6 +54,13 @@ sealed interface Change {
         }
     }
 
+    /**
+     * These messages of a queue were received, or their visibility was changed. Only {@link io.keptlog.storage.Format#QUEUES} has this.
+     *
+     * @param leaseMillis counted from the time of the record, so that a restart does not move its end
+     */
+    record Leased(OffsetRanges offsets, int deliveries, int mark, int userId, long leaseMillis) implements Change {}
+
     /** The worker has released these messages of its claim. */
     record Released(long token, OffsetRanges offsets) implements Change {}
 
@@ -81,7 +88,7 @@ sealed interface Change {
     /** The keys, sizes and times of messages that were read from the log, as {@link JobCodec} packs them. */
     record Read(byte[] jobs) implements Derived {}
 
-    /** The back-offs and schedules up to this Unix time have ended. */
+    /** The back-offs, schedules and leases of single jobs up to this Unix time have ended. */
     record Due(long wallMillis) implements Derived {}
 
     /** From this offset on, the jobs that were never delivered must be read again, and the group has this delay. */

@@ -30,6 +30,7 @@ import java.util.List;
  * 11 unread     offset, the group's delay
  * 12 moved      offsets, and for each the topic, partition, incarnation and offset of its copy
  * 13 totals     done, failed
+ * 14 leased     offsets, deliveries, mark (4 bytes), user, lease
  * </pre>
  */
 final class ChangeCodec {
@@ -45,6 +46,7 @@ final class ChangeCodec {
     private static final int UNREAD = 11;
     private static final int MOVED = 12;
     private static final int TOTALS = 13;
+    private static final int LEASED = 14;
     private static final int BUFFER_BYTES = 128;
     private static final List<Status> STATUSES = List.of(Status.ENDED, Status.OPEN, Status.PREFETCHED);
 
@@ -97,6 +99,14 @@ final class ChangeCodec {
                 write(out, c.offsets());
                 write(out, c.released());
                 out.writeUInt32NoTag(STATUSES.indexOf(c.status()));
+            }
+            case Change.Leased c -> {
+                out.writeUInt32NoTag(LEASED);
+                write(out, c.offsets());
+                out.writeUInt32NoTag(c.deliveries());
+                out.writeFixed32NoTag(c.mark());
+                out.writeUInt32NoTag(c.userId());
+                out.writeUInt64NoTag(c.leaseMillis());
             }
             case Change.Ended c -> {
                 out.writeUInt32NoTag(ENDED);
@@ -210,6 +220,8 @@ final class ChangeCodec {
                     offsets(in),
                     offsets(in),
                     STATUSES.get(in.readUInt32()));
+            case LEASED -> new Change.Leased(
+                    offsets(in), in.readUInt32(), in.readFixed32(), in.readUInt32(), in.readUInt64());
             case ENDED -> new Change.Ended(in.readFixed64());
             case RELEASED -> new Change.Released(in.readFixed64(), offsets(in));
             case GUARD -> new Change.Guard(in.readUInt64(), in.readString());

@@ -1,25 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-import static io.keptlog.claims.JobTransitions.LEASE_RAN_OUT;
+import static io.keptlog.claims.Job.LEASE_RAN_OUT;
 import static io.keptlog.claims.JobTransitions.dead;
 import static io.keptlog.claims.JobTransitions.waiting;
 
 import io.keptlog.claims.Change.Claim;
 import io.keptlog.claims.Change.Transition;
+import io.keptlog.claims.Window.PickRequest.Kind;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
-import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
@@ -43,6 +41,7 @@ final class ClaimMachine {
     final PendingChanges changes;
     final JobIntake intake;
     final JobDecisions decisions;
+    final QueueRules queue;
     final CrashGuard guard;
 
     private final ClaimState state;
@@ -72,6 +71,7 @@ final class ClaimMachine {
         this.intake = new JobIntake(state, changes, options, now);
         this.transitions = new JobTransitions(state, changes);
         this.decisions = new JobDecisions(state, changes, transitions);
+        this.queue = new QueueRules(state, changes, transitions, random);
         this.guard = new CrashGuard(state, changes, bootId, now);
         this.options = options;
         this.random = random;
@@ -82,6 +82,11 @@ final class ClaimMachine {
 
     ClaimState state() {
         return state;
+    }
+
+    /** As they are in the current step. */
+    GroupOptions options() {
+        return options;
     }
 
     /** The time of the current step. */
@@ -99,8 +104,7 @@ final class ClaimMachine {
     /** Sets the time, wakes the jobs whose time has come, and ends the claims whose lease has run out. Their jobs come again at once, one to a claim. */
     void advance(Now time, GroupOptions current, boolean shortOfMemory) {
         long setByMillis = (time.wallMillis() - now.wallMillis()) - (time.millis() - now.millis());
-        if (Math.abs(setByMillis) > CLOCK_SET_MILLIS && window.count(JobCategory.RETRYING) > 0) {
-            window.shiftTimers(setByMillis);
+        if (Math.abs(setByMillis) > CLOCK_SET_MILLIS && window.shiftTimers(setByMillis)) {
             // Only a snapshot stores the new times.
             changes.requestSnapshot();
         }
@@ -159,11 +163,22 @@ final class ClaimMachine {
 
     // --- claiming ---
 
-    boolean mayClaim() {
+    boolean mayHandOut(Kind kind) {
         return !options.paused()
                 && !mustPause()
-                && !guard.isSuspended(now)
-                && state.claims.openCount() < OPEN_CLAIMS_MAX;
+                && !isSuspended()
+                && (kind == Kind.RECEIVE || state.claims.openCount() < OPEN_CLAIMS_MAX);
+    }
+
+    /** A queue needs no {@link CrashGuard}: a standard one may deliver twice, and a FIFO one syncs its leases. */
+    private boolean isSuspended() {
+        return options.queue() == null && guard.isSuspended(now);
+    }
+
+    private void guardLease(long leaseMillis) {
+        if (options.queue() == null) {
+            guard.cover(leaseMillis, now);
+        }
     }
 
     /** Whether so many dead letters came in a row that the group must pause itself. */
@@ -183,12 +198,12 @@ final class ClaimMachine {
     Window.PickRequest pickRequest(ClaimCall.Claim call) {
         Integer prefetch = call.prefetch();
         return prefetch != null && changes.jobsFormat() && options.maxDeliveries() > 1
-                ? new Window.PickRequest(call.maxMessages() + prefetch, call.maxBytes(), true)
-                : new Window.PickRequest(call.maxMessages(), call.maxBytes(), false);
+                ? new Window.PickRequest(call.maxMessages() + prefetch, call.maxBytes(), Kind.PREFETCH)
+                : new Window.PickRequest(call.maxMessages(), call.maxBytes(), Kind.CLAIM);
     }
 
     Window.Pick pick(Window.PickRequest wanted) {
-        return window.pick(wanted, this::comesAlone);
+        return window.pick(wanted, job -> wanted.kind() != Kind.RECEIVE && comesAlone(job));
     }
 
     /** A last delivery comes alone too, so that a batch that fails again and again leaves only its bad job as a dead letter. */
@@ -202,36 +217,21 @@ final class ClaimMachine {
         long token;
         do {
             token = random.nextLong();
-        } while ((int) token == 0 || (int) token == Job.BY_OPERATOR || state.claims.get(token) != null);
-        var offsets = new long[jobs.size()];
-        var deliveries = new int[jobs.size()];
-        Map<Long, DeadLetterCopy> copies = new HashMap<>();
-        for (int i = 0; i < offsets.length; i++) {
-            Job job = jobs.get(i);
-            offsets[i] = job.offset;
-            deliveries[i] = job.deliveries + 1;
-            if (job.copy != null) {
-                copies.put(job.offset, job.copy);
-            }
-        }
+        } while (!Job.isMark((int) token) || state.claims.get(token) != null);
         Job first = jobs.getFirst();
         // Only an expired lease and an operator's retry of a single dead letter make a job come alone.
         boolean leaseExpired = first.alone && (first.mark != Job.BY_OPERATOR || first.reason.equals(LEASE_RAN_OUT));
+        Grant grant = JobTransitions.grant(token, leaseMillis, jobs, intake.takeGaps(), leaseExpired);
         Claim.Status status = jobs.size() > call.maxMessages() ? Claim.Status.PREFETCHED : Claim.Status.OPEN;
-        var claim = new Claim(token, call.userId(), leaseMillis, OffsetRanges.of(offsets), OffsetRanges.NONE, status);
-        guard.cover(leaseMillis, now);
+        var claim = new Claim(
+                token, call.userId(), leaseMillis, OffsetRanges.of(grant.offsets()), OffsetRanges.NONE, status);
+        guardLease(leaseMillis);
         transitions.apply(
                 jobs,
                 job -> new Transition(
                         OffsetRanges.NONE, Phase.RUNNING, job.deliveries + 1, job.alone, claim.mark(), 0, ""));
         changes.make(claim);
-        return new Grant(
-                token,
-                leaseMillis,
-                offsets,
-                deliveries,
-                intake.takeGaps(),
-                leaseExpired || !copies.isEmpty() ? new Grant.Past(leaseExpired, copies) : null);
+        return grant;
     }
 
     // --- acknowledging, extending and releasing ---
@@ -312,7 +312,7 @@ final class ClaimMachine {
         long leaseMillis = Objects.requireNonNullElse(call.leaseMillis(), claim.leaseMillis());
         var extended = new Claim(
                 claim.token(), claim.userId(), leaseMillis, claim.offsets(), claim.released(), claim.status());
-        guard.cover(leaseMillis, now);
+        guardLease(leaseMillis);
         changes.make(extended);
         return extended;
     }
@@ -412,7 +412,7 @@ final class ClaimMachine {
     /** Why no claim is granted now, apart from a pause; null if claims are granted. */
     @Nullable
     String hindrance() {
-        if (guard.isSuspended(now)) {
+        if (isSuspended()) {
             return "The machine has crashed, so claims may have been forgotten. The group waits "
                     + Math.ceilDiv(guard.suspendedUntilMillis() - now.millis(), 1_000)
                     + " s more until their leases have run out.";

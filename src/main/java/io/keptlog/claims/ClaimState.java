@@ -38,7 +38,7 @@ final class ClaimState {
         this.window = new Window(order, startOffset);
     }
 
-    /** Open claims run their whole lease again. Back-offs and schedules end when they would have ended. */
+    /** Open claims run their whole lease again. Back-offs, schedules and the leases of received messages end when they would have ended. */
     static ClaimState replay(List<ClaimRecord> records, Order order, Now now) {
         var state = new ClaimState(order, records.getFirst().offset() + 1);
         Window window = state.window;
@@ -126,6 +126,7 @@ final class ClaimState {
                 }
             }
             case Transition c -> transition(c, then.wallMillis());
+            case Change.Leased c -> lease(c, then.wallMillis());
             case Claim c -> claims.put(c, true, then.millis());
             case Change.Released c -> {
                 Claim claim = claims.get(c.token());
@@ -143,7 +144,10 @@ final class ClaimState {
             case Counts c -> counts = c;
             case Totals c -> totals = c;
             case Change.Read c -> JobCodec.unpack(c.jobs()).forEach(window::read);
-            case Change.Due c -> window.wake(c.wallMillis());
+            case Change.Due c -> {
+                int expiredLeases = window.wake(c.wallMillis());
+                totals = new Totals(totals.done(), totals.failed() + expiredLeases);
+            }
             case Change.Unread c -> {
                 window.unread(c.fromOffset());
                 delayMillis = c.delayMillis();
@@ -165,6 +169,24 @@ final class ClaimState {
                     // One more, because the clock is rounded down.
                     job.dueMillis = delayed ? wallMillis + change.delayMillis() + 1 : 0;
                     job.reason = change.reason();
+                });
+            }
+        }
+    }
+
+    private void lease(Change.Leased change, long wallMillis) {
+        // One more, because the clock is rounded down. A lease of 0 ends at the next step.
+        long endMillis = wallMillis + change.leaseMillis() + Long.signum(change.leaseMillis());
+        window.extendTo(change.offsets().end());
+        for (long offset : change.offsets().toArray()) {
+            if (window.get(offset) != null) {
+                window.update(offset, job -> {
+                    job.phase = Phase.RUNNING;
+                    job.deliveries = change.deliveries();
+                    job.mark = change.mark();
+                    job.userId = change.userId();
+                    job.dueMillis = endMillis;
+                    job.reason = "";
                 });
             }
         }

@@ -127,7 +127,7 @@ final class DeadLetterMover {
     }
 
     /**
-     * Forgets the moved dead letters whose copies were deleted, and counts them as lost. Checks at most once a second.
+     * Forgets the moved dead letters whose copies were deleted, and counts them as lost unless the group is a queue. Checks at most once a second.
      *
      * @param asking no further check begins after this
      */
@@ -158,7 +158,7 @@ final class DeadLetterMover {
                                     place, firstKept, partition.log().status().firstOffset()))
                     .result();
         }
-        if (lost > 0) {
+        if (lost > 0 && partition.require().options().queue() == null) {
             LOG.warn(
                     "Dead letters were deleted from their topic before anybody had retried or skipped them: {} messages={}",
                     partition,

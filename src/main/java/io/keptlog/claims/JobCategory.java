@@ -20,7 +20,11 @@ enum JobCategory {
     /** In its partition, and not scheduled. */
     DUE,
     RUNNING,
+    /** Running, under a lease of its own. */
+    RECEIVED,
     RETRYING,
+    /** Retrying, and not yet due. */
+    BACKOFF,
     SCHEDULED,
     /** Blocked or moved. */
     DEAD,
@@ -54,9 +58,9 @@ enum JobCategory {
                     case WAITING -> !job.read
                             ? 0
                             : job.before == Job.NONE ? READY.bit() : job.deliveries == 0 ? BEHIND_KEY.bit() : 0;
-                    case RUNNING -> RUNNING.bit();
+                    case RUNNING -> RUNNING.bit() | (job.hasOwnLease() ? RECEIVED.bit() : 0);
                     case DEAD -> DEAD.bit() | BLOCKED.bit();
-                    case BACKOFF -> 0;
+                    case BACKOFF -> BACKOFF.bit();
                     case SCHEDULED -> SCHEDULED.bit();
                     case MOVED -> DEAD.bit() | MOVED.bit();
                 };

@@ -24,7 +24,7 @@ import java.util.Map;
  * due        difference
  * chain      before, after: difference from the job's offset, 0 for none; the first of a chain adds last, followers, untried followers
  * size       of the payload; absent if it is that of the previous job
- * delivered  deliveries, mark (4 bytes)
+ * delivered  deliveries, mark (4 bytes); a running job that has a due time adds the user who has received it
  * reason     its number on this page; a new one adds how many characters it shares with the one before, and the rest
  * copy       number of its partition on this page; a new one adds topic, partition and incarnation; then the offset as a difference
  * </pre>
@@ -131,6 +131,9 @@ final class JobCodec {
         if ((flags & DELIVERED) != 0) {
             out.writeUInt32NoTag(job.deliveries);
             out.writeFixed32NoTag(job.mark);
+            if (job.hasOwnLease()) {
+                out.writeUInt32NoTag(job.userId);
+            }
         }
         if ((flags & REASON) != 0) {
             writeReason(out, job.reason);
@@ -171,6 +174,7 @@ final class JobCodec {
         if ((flags & DELIVERED) != 0) {
             job.deliveries = in.readUInt32();
             job.mark = in.readFixed32();
+            job.userId = job.hasOwnLease() ? in.readUInt32() : 0;
         }
         if ((flags & REASON) != 0) {
             job.reason = readReason(in);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-import static io.keptlog.claims.JobTransitions.LEASE_RAN_OUT;
+import static io.keptlog.claims.Job.LEASE_RAN_OUT;
 import static io.keptlog.claims.JobTransitions.waiting;
 
 import io.keptlog.claims.Change.Claim;

@@ -49,7 +49,7 @@ final class JobFetcher {
     /** Picks the jobs for one claim, and reads until the claim is full, the log ends or a limit is reached. Null means that it must be called again. */
     @Nullable
     List<Job> pick(ClaimMachine machine, Window.PickRequest wanted) {
-        if (!machine.mayClaim()) {
+        if (!machine.mayHandOut(wanted.kind())) {
             return List.of();
         }
         var turn = Deadline.inMillis(CALL_MAX_MILLIS);

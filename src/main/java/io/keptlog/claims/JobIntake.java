@@ -225,7 +225,7 @@ final class JobIntake {
      * A dead letter topic no longer has the copies before an offset. A retried job can do without while its original is there.
      *
      * @param firstOriginal the first offset of the group's own partition
-     * @return how many jobs were lost; more may follow unless it is 0
+     * @return how many jobs were forgotten; more may follow unless it is 0
      */
     int copiesMissing(DeadLetterCopy.Partition place, long firstKept, long firstOriginal) {
         List<Job> gone = Stream.concat(
@@ -237,7 +237,11 @@ final class JobIntake {
                 .limit(AT_ONCE_MAX)
                 .toList();
         if (!gone.isEmpty()) {
-            lose(OffsetRanges.of(gone.stream()), gone.size());
+            // The dead letters of a queue belong to their own queue, and may expire there.
+            long lost = gone.stream()
+                    .filter(job -> options.queue() == null || job.phase != Phase.MOVED)
+                    .count();
+            lose(OffsetRanges.of(gone.stream()), lost);
         }
         return gone.size();
     }

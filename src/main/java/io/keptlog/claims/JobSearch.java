@@ -118,10 +118,18 @@ final class JobSearch {
                 found.jobs.stream().map(job -> listed(job, wallMillis)).toList(), found.nextOffset);
     }
 
+    /** Null unless the job is running. */
+    private @Nullable Integer userOf(Job job) {
+        if (job.hasOwnLease()) {
+            return job.userId;
+        }
+        Change.Claim claim = job.phase == Phase.RUNNING ? state.claims.openWithMark(job.mark) : null;
+        return claim == null ? null : Integer.valueOf(claim.userId());
+    }
+
     private JobPage.Listed listed(Job job, long wallMillis) {
         JobState jobState = Objects.requireNonNull(stateOf(job));
         boolean comes = jobState == JobState.SCHEDULED || jobState == JobState.RETRYING;
-        Change.Claim claim = jobState == JobState.RUNNING ? state.claims.openWithMark(job.mark) : null;
         return new JobPage.Listed(
                 job.offset,
                 jobState,
@@ -129,7 +137,7 @@ final class JobSearch {
                 job.payloadBytes,
                 comes ? Long.valueOf(job.dueMillis == 0 ? wallMillis : job.dueMillis) : null,
                 job.reason.isEmpty() ? null : job.reason,
-                claim == null ? null : Integer.valueOf(claim.userId()),
+                userOf(job),
                 job.phase == Phase.MOVED,
                 job.copy);
     }

@@ -5,9 +5,14 @@ import io.keptlog.claims.Change.Claim;
 import io.keptlog.claims.Change.Counts;
 import io.keptlog.claims.Change.Totals;
 import io.keptlog.claims.Change.Transition;
+import io.keptlog.domain.claims.DeadLetterCopy;
+import io.keptlog.domain.claims.Grant;
+import io.keptlog.domain.message.Slice.Gap;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Function;
@@ -15,7 +20,6 @@ import java.util.stream.Stream;
 
 /** Moves jobs from one {@link Phase} to another, and keeps the group's counters and claims in step. The rules for workers and operators share it. Not thread-safe. */
 final class JobTransitions {
-    static final String LEASE_RAN_OUT = "the lease ran out";
 
     private final ClaimState state;
     private final Window window;
@@ -25,6 +29,28 @@ final class JobTransitions {
         this.state = state;
         this.window = state.window;
         this.changes = changes;
+    }
+
+    /** The reply to a claim or a receive. Call it before the jobs begin to run. */
+    static Grant grant(long token, long leaseMillis, List<Job> jobs, List<Gap> gaps, boolean leaseExpired) {
+        var offsets = new long[jobs.size()];
+        var deliveries = new int[jobs.size()];
+        Map<Long, DeadLetterCopy> copies = new HashMap<>();
+        for (int i = 0; i < offsets.length; i++) {
+            Job job = jobs.get(i);
+            offsets[i] = job.offset;
+            deliveries[i] = job.deliveries + 1;
+            if (job.copy != null) {
+                copies.put(job.offset, job.copy);
+            }
+        }
+        return new Grant(
+                token,
+                leaseMillis,
+                offsets,
+                deliveries,
+                gaps,
+                leaseExpired || !copies.isEmpty() ? new Grant.Past(leaseExpired, copies) : null);
     }
 
     static Transition waiting(Job job, int deliveries, boolean alone, long delayMillis, String reason) {

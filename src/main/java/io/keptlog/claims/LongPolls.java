@@ -65,7 +65,7 @@ final class LongPolls {
 
     /** 0 if there is work now. */
     private long nextWorkMillis(ClaimMachine machine) {
-        List<Job> jobs = fetcher.pick(machine, new Window.PickRequest(1, 1, false));
+        List<Job> jobs = fetcher.pick(machine, new Window.PickRequest(1, 1, Window.PickRequest.Kind.CLAIM));
         if (jobs == null) {
             return environment.nowMillis();
         }

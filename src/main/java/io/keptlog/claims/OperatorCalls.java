@@ -11,10 +11,12 @@ import io.keptlog.domain.claims.Decided;
 import io.keptlog.domain.claims.JobChoice;
 import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.Progress;
+import io.keptlog.domain.claims.QueueCounts;
 import io.keptlog.domain.claims.Settled;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.BiFunction;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -54,6 +56,14 @@ final class OperatorCalls {
     }
 
     Progress inspect(Deadline deadline) {
+        return count(deadline, (machine, log) -> ProgressReport.of(machine, log, hindrance(machine)));
+    }
+
+    QueueCounts countMessages(Deadline deadline) {
+        return count(deadline, ProgressReport::ofQueue);
+    }
+
+    private <T> T count(Deadline deadline, BiFunction<ClaimMachine, LogStatus, T> report) {
         boolean unused = refresh(
                 Caller.READ_ONLY,
                 deadline,
@@ -61,8 +71,7 @@ final class OperatorCalls {
                         && !machine.intake.restIsDelayed()
                         && limiter.hasRoomToReadAhead());
         LogStatus status = partition.log().status();
-        return executor.step(
-                        Caller.READ_ONLY, deadline, machine -> ProgressReport.of(machine, status, hindrance(machine)))
+        return executor.step(Caller.READ_ONLY, deadline, machine -> report.apply(machine, status))
                 .result();
     }
 

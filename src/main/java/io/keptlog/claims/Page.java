@@ -68,7 +68,7 @@ final class Page {
                 run++;
                 held += job.blocksItsKey() ? job.untriedFollowers : 0;
                 followersMax = Math.max(followersMax, job.followers);
-                if (job.phase.hasTimer()) {
+                if (job.hasTimer()) {
                     nextDueMillis = Math.min(nextDueMillis, job.dueMillis);
                 }
                 if (job.copy == null) {

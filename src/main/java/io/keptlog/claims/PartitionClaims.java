@@ -25,6 +25,7 @@ final class PartitionClaims {
     private final DeadLetterMover deadLetters;
     private final JobLimiter limiter;
     private final WorkerCalls workers;
+    private final QueueCalls queue;
     private final OperatorCalls operators;
     private volatile long usedAtMillis;
 
@@ -38,6 +39,7 @@ final class PartitionClaims {
         this.deadLetters = new DeadLetterMover(partition, executor, polls, environment);
         this.limiter = new JobLimiter(partition, executor, memory);
         this.workers = new WorkerCalls(executor, fetcher, polls, deadLetters);
+        this.queue = new QueueCalls(executor, fetcher, polls, deadLetters);
         this.operators = new OperatorCalls(partition, executor, fetcher, polls, deadLetters, limiter);
         this.usedAtMillis = environment.nowMillis();
     }
@@ -58,8 +60,12 @@ final class PartitionClaims {
                     case ClaimCall.Acknowledge c -> workers.acknowledge(c, deadline);
                     case ClaimCall.Release c -> workers.release(c, deadline);
                     case ClaimCall.Extend c -> workers.extend(c, deadline);
+                    case ClaimCall.Receive c -> queue.receive(c, deadline);
+                    case ClaimCall.Delete c -> queue.delete(c, deadline);
+                    case ClaimCall.ChangeVisibility c -> queue.changeVisibility(c, deadline);
                     case ClaimCall.AwaitWork c -> polls.awaitWork(deadline);
                     case ClaimCall.Inspect c -> operators.inspect(deadline);
+                    case ClaimCall.CountMessages c -> operators.countMessages(deadline);
                     case ClaimCall.ListJobs c -> operators.list(c, deadline);
                     case ClaimCall.Decide c -> operators.decide(c, deadline);
                     case ClaimCall.Unblock c -> operators.unblock(c, deadline);

@@ -30,18 +30,16 @@ enum Phase {
         return ordinal();
     }
 
-    /** The transitions that workers and operators cause. A timer also turns BACKOFF and SCHEDULED into WAITING. */
+    /** The transitions that workers and operators cause. A {@link Job#hasTimer timer} also makes a job wait. */
     boolean mayBecome(Phase next) {
         return switch (this) {
-            case WAITING -> next == RUNNING;
-            case RUNNING -> next == WAITING || next == BACKOFF || next == DEAD;
+                // A queue finds out at the next receive that a job has had its last delivery.
+            case WAITING -> next == RUNNING || next == DEAD;
+                // A change of visibility leaves a job running.
+            case RUNNING -> next == RUNNING || next == WAITING || next == BACKOFF || next == DEAD;
             case DEAD -> next == WAITING || next == MOVED;
             case BACKOFF, SCHEDULED, MOVED -> next == WAITING;
         };
-    }
-
-    boolean hasTimer() {
-        return this == BACKOFF || this == SCHEDULED;
     }
 
     boolean isOrderedByKey() {

@@ -3,7 +3,9 @@ package io.keptlog.claims;
 
 import io.keptlog.domain.claims.JobCounts;
 import io.keptlog.domain.claims.Progress;
+import io.keptlog.domain.claims.QueueCounts;
 import io.keptlog.storage.PartitionLog.LogStatus;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Computes a group's lag and the number of jobs in each state, for one partition. Changes nothing. */
@@ -11,6 +13,15 @@ final class ProgressReport {
     private static final int LISTED_MAX = 10;
 
     private ProgressReport() {}
+
+    static QueueCounts ofQueue(ClaimMachine machine, LogStatus log) {
+        Progress progress = of(machine, log, null);
+        int backingOff = machine.state().window.count(JobCategory.BACKOFF);
+        return new QueueCounts(
+                Math.max(0, progress.lag() - progress.claimed() - progress.blocked() - backingOff),
+                progress.claimed(),
+                Objects.requireNonNull(progress.jobs()).scheduled() + backingOff);
+    }
 
     /** @param hindrance as for {@link Progress} */
     static Progress of(ClaimMachine machine, LogStatus log, @Nullable String hindrance) {
@@ -36,7 +47,7 @@ final class ProgressReport {
                                 + window.count(JobCategory.REDRIVEN)
                                 + unseen
                                 - delayed),
-                state.claims.openCount(),
+                state.claims.openCount() + window.count(JobCategory.RECEIVED),
                 window.count(JobCategory.RUNNING),
                 window.count(JobCategory.RETRYING),
                 state.counts().deadLetters(),

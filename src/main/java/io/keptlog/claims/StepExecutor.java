@@ -8,6 +8,7 @@ import io.keptlog.domain.Durability;
 import io.keptlog.domain.Durability.Evidence;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.storage.ClaimLog;
 import io.keptlog.storage.Format;
 import java.util.concurrent.locks.LockSupport;
@@ -214,7 +215,12 @@ final class StepExecutor {
         if (step.written.guardEnd() > records.syncTarget().persistedEnd()) {
             await(Durability.PERSISTED, step.written.guardEnd(), deadline);
         }
-        return await(Durability.REPLICATED, step.written.end(), deadline);
+        // After a power cut, a FIFO queue must still know which of its messages are in flight.
+        QueueEntry queue = step.group.options().queue();
+        return await(
+                queue != null && queue.fifo() ? Durability.PERSISTED : Durability.REPLICATED,
+                step.written.end(),
+                deadline);
     }
 
     private Evidence await(Durability level, long end, Deadline deadline) {

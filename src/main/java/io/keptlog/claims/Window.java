@@ -110,18 +110,22 @@ final class Window {
         return oldest;
     }
 
-    /**
-     * The request of one claim.
-     *
-     * @param prefetches whether its worker needs only one job now. Then it gets as few keys as possible, because no other worker can have those
-     */
-    record PickRequest(int maxMessages, long maxBytes, boolean prefetches) {}
+    record PickRequest(int maxMessages, long maxBytes, Kind kind) {
+        enum Kind {
+            /** Takes the oldest jobs. */
+            CLAIM,
+            /** The worker needs only one job now. It gets as few keys as possible, because no other worker can have those. */
+            PREFETCH,
+            /** Takes as few keys as possible too, and keeps the jobs of each together, as SQS does. */
+            RECEIVE
+        }
+    }
 
     /** @param full whether a limit of the claim keeps further jobs out */
     record Pick(List<Job> jobs, boolean full) {}
 
     /**
-     * The oldest jobs that one claim can take, ascending.
+     * The jobs that one claim or receive can take. Those of a claim are ascending.
      *
      * @param comesAlone whether a job must have its claim to itself
      */
@@ -135,9 +139,10 @@ final class Window {
         boolean full = false;
         while (picked.size() < maxMessages) {
             Job next = followers.peek();
-            if (head != null && (next == null || (!wanted.prefetches && head.offset < next.offset))) {
+            if (head != null
+                    && (next == null || (wanted.kind == PickRequest.Kind.CLAIM && head.offset < next.offset))) {
                 next = head;
-                reach = wanted.prefetches ? head.offset + PREFETCH_REACH : reach;
+                reach = wanted.kind == PickRequest.Kind.PREFETCH ? head.offset + PREFETCH_REACH : reach;
                 head = picked.size() + 1 < maxMessages ? next(JobCategory.READY, head.offset + 1) : null;
             } else {
                 followers.poll();
@@ -164,7 +169,9 @@ final class Window {
                 followers.add(follower);
             }
         }
-        picked.sort(BY_OFFSET);
+        if (wanted.kind != PickRequest.Kind.RECEIVE) {
+            picked.sort(BY_OFFSET);
+        }
         return new Pick(picked, full || picked.size() == maxMessages);
     }
 
@@ -210,22 +217,36 @@ final class Window {
         }
     }
 
-    /** Ends the back-offs and schedules up to this time. Jobs of a key that become due together keep the order of their offsets. */
-    void wake(long wallMillis) {
+    /**
+     * Ends the timers up to this time. Jobs of a key that become due together keep the order of their offsets.
+     *
+     * @return how many leases have run out
+     */
+    int wake(long wallMillis) {
+        int expiredLeases = 0;
         for (long page : pages.pagesDueBy(wallMillis)) {
-            for (long offset : pages.offsetsOnPage(page, job -> job.phase.hasTimer() && job.dueMillis <= wallMillis)) {
-                update(offset, job -> job.phase = Phase.WAITING);
+            for (long offset : pages.offsetsOnPage(page, job -> job.hasTimer() && job.dueMillis <= wallMillis)) {
+                boolean expired = require(offset).hasOwnLease();
+                expiredLeases += expired ? 1 : 0;
+                update(offset, job -> {
+                    job.phase = Phase.WAITING;
+                    job.reason = expired ? Job.LEASE_RAN_OUT : job.reason;
+                });
             }
         }
+        return expiredLeases;
     }
 
-    /** Call after the wall clock was set, so that back-offs keep their length. */
-    void shiftTimers(long millis) {
-        for (Job job = next(JobCategory.RETRYING, 0); job != null; job = pages.next(job.offset + 1)) {
-            if (job.phase == Phase.BACKOFF) {
-                pages.edit(job.offset).dueMillis += millis;
-            }
+    /**
+     * Call after the wall clock was set, so that back-offs and leases keep their length.
+     *
+     * @return whether there were any
+     */
+    boolean shiftTimers(long millis) {
+        for (JobCategory category : List.of(JobCategory.BACKOFF, JobCategory.RECEIVED)) {
+            all(category, 0).forEach(job -> pages.edit(job.offset).dueMillis += millis);
         }
+        return count(JobCategory.BACKOFF) + count(JobCategory.RECEIVED) > 0;
     }
 
     /** Changes a job that exists, and keeps its chain in step. */

@@ -8,6 +8,7 @@ import io.keptlog.claims.Now;
 import io.keptlog.domain.HeapBudget;
 import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
 import io.keptlog.service.groups.ClaimService;
+import io.keptlog.service.groups.QueueService;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.file.BootId;
 import io.keptlog.storage.file.DataDirectory;
@@ -22,7 +23,7 @@ import org.springframework.context.annotation.Import;
 
 /** Groups that share work. Each store adds its own {@link io.keptlog.claims.ClaimRouter}. */
 @Configuration(proxyBeanMethods = false)
-@Import({ClaimService.class, GroupsConfiguration.class})
+@Import({ClaimService.class, QueueService.class, GroupsConfiguration.class})
 class ClaimsConfiguration {
     /** Stops after the web server, and before the archive's last commit, which must have what the groups store when they stop. */
     @Bean

@@ -4,24 +4,43 @@ package io.keptlog.storage;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.GroupOptions;
+import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.annotation.JsonDeserialize;
 import tools.jackson.databind.annotation.JsonSerialize;
+import tools.jackson.databind.node.ObjectNode;
 import tools.jackson.databind.util.StdConverter;
 
 /** A group in the catalog's JSON. Options and claims are left out until the group has them, so that it stays as earlier formats have it. */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 final class StoredGroup {
+    /** Components of {@link GroupOptions} that earlier formats do not have. They are left out while they have their default. */
+    private static final List<String> LATER_OPTIONS = List.of("queue");
+
+    private static final ObjectNode DEFAULTS = CatalogJson.Mapper.MAPPER.valueToTree(GroupOptions.DEFAULT);
+
     private @Nullable Integer id;
     private @Nullable Long createdAtMicros;
     private @Nullable String name;
-    private @Nullable GroupOptions options;
+    private @Nullable ObjectNode options;
     private @Nullable Boolean claimed;
 
     @JsonSerialize(converter = Write.class)
     @JsonDeserialize(converter = Read.class)
     interface Converted {}
+
+    private static ObjectNode write(GroupOptions options) {
+        ObjectNode json = CatalogJson.Mapper.MAPPER.valueToTree(options);
+        return json.without(LATER_OPTIONS.stream()
+                .filter(name -> json.get(name).equals(DEFAULTS.get(name)))
+                .toList());
+    }
+
+    private static GroupOptions read(ObjectNode json) {
+        LATER_OPTIONS.forEach(name -> json.putIfAbsent(name, DEFAULTS.get(name)));
+        return CatalogJson.Mapper.MAPPER.treeToValue(json, GroupOptions.class);
+    }
 
     static final class Write extends StdConverter<GroupEntry, StoredGroup> {
         @Override
@@ -30,7 +49,7 @@ final class StoredGroup {
             stored.id = group.id();
             stored.createdAtMicros = group.createdAtMicros();
             stored.name = group.name();
-            stored.options = group.options().equals(GroupOptions.DEFAULT) ? null : group.options();
+            stored.options = group.options().equals(GroupOptions.DEFAULT) ? null : write(group.options());
             stored.claimed = group.claimed() ? true : null;
             return stored;
         }
@@ -46,7 +65,7 @@ final class StoredGroup {
                     stored.id,
                     stored.createdAtMicros,
                     stored.name,
-                    Objects.requireNonNullElse(stored.options, GroupOptions.DEFAULT),
+                    stored.options == null ? GroupOptions.DEFAULT : read(stored.options),
                     Objects.requireNonNullElse(stored.claimed, false));
         }
     }

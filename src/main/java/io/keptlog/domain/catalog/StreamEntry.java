@@ -2,6 +2,7 @@
 package io.keptlog.domain.catalog;
 
 import io.keptlog.domain.Identifier;
+import io.keptlog.domain.claims.QueueEntry;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
@@ -22,6 +23,8 @@ public final class StreamEntry {
     private final SortedMap<Integer, TopicEntry> topics;
     /** Derived from the topics and not stored. */
     private final transient Map<String, TopicEntry> topicsByName;
+    /** Built at its first use, because most versions of a stream are replaced before anybody looks for a queue. */
+    private transient volatile @Nullable SortedMap<String, QueueGroup> queues;
 
     /**
      * @param options those that a client set, with canonical values
@@ -70,6 +73,28 @@ public final class StreamEntry {
 
     public @Nullable TopicEntry findTopic(Identifier identifier) {
         return identifier.find(topics, topicsByName);
+    }
+
+    /** A group that has the option {@code queue}, with its topic. */
+    public record QueueGroup(TopicEntry topic, TopicEntry.GroupEntry group, QueueEntry entry) {}
+
+    /** By name. */
+    public SortedMap<String, QueueGroup> queues() {
+        SortedMap<String, QueueGroup> known = queues;
+        if (known == null) {
+            var found = new TreeMap<String, QueueGroup>();
+            for (TopicEntry topic : topics.values()) {
+                for (TopicEntry.GroupEntry group : topic.groups().values()) {
+                    QueueEntry entry = group.options().queue();
+                    if (entry != null) {
+                        found.put(entry.name(), new QueueGroup(topic, group, entry));
+                    }
+                }
+            }
+            known = Collections.unmodifiableSortedMap(found);
+            queues = known;
+        }
+        return known;
     }
 
     StreamEntry with(String newName, Map<String, String> newOptions) {

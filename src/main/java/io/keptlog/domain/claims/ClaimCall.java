@@ -77,6 +77,39 @@ public sealed interface ClaimCall<R> {
         }
     }
 
+    /** Receives messages of a queue, each under a lease of its own. The lowest 32 bits of the grant's token are the mark of their handles. */
+    record Receive(int userId, int maxMessages, long maxBytes, long leaseMillis) implements ClaimCall<Grant> {
+        @Override
+        public Class<Grant> replyType() {
+            return Grant.class;
+        }
+    }
+
+    /** Finishes received messages. */
+    record Delete(List<ReceiptHandle> handles) implements ClaimCall<HandleResults> {
+        @Override
+        public Class<HandleResults> replyType() {
+            return HandleResults.class;
+        }
+    }
+
+    /** Gives received messages a new lease, which is counted from now. */
+    record ChangeVisibility(int userId, List<Entry> entries) implements ClaimCall<HandleResults> {
+        public record Entry(ReceiptHandle handle, long leaseMillis) {}
+
+        @Override
+        public Class<HandleResults> replyType() {
+            return HandleResults.class;
+        }
+    }
+
+    record CountMessages() implements ClaimCall<QueueCounts> {
+        @Override
+        public Class<QueueCounts> replyType() {
+            return QueueCounts.class;
+        }
+    }
+
     /** An operator's decision about a dead letter that is still in its partition: pass it, or deliver it again with a new count. */
     record Unblock(long offset, boolean skip) implements Settling {}
 

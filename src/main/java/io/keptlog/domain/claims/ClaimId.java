@@ -14,18 +14,31 @@ import java.util.zip.CRC32C;
  */
 public record ClaimId(int partitionId, long incarnation, long token) {
     private static final int BYTES = 24;
-    private static final int CHECKED_BYTES = 20;
+
     private static final Pattern FORM = Pattern.compile("[A-Za-z0-9_-]{32}");
 
     /** Tells a group from all others, also from an earlier one under the same numbers. */
-    public record Group(int streamId, int topicId, int groupId, long createdAtMicros) {}
+    public record Group(int streamId, int topicId, int groupId, long createdAtMicros) {
+        /** Of this group and of an id, whose last four bytes are left for the checksum. */
+        int checksum(byte[] id) {
+            var crc = new CRC32C();
+            crc.update(id, 0, id.length - Integer.BYTES);
+            crc.update(ByteBuffer.allocate(3 * Integer.BYTES + Long.BYTES)
+                    .putInt(streamId)
+                    .putInt(topicId)
+                    .putInt(groupId)
+                    .putLong(createdAtMicros)
+                    .flip());
+            return (int) crc.getValue();
+        }
+    }
 
     public String text(Group group) {
         ByteBuffer bytes = ByteBuffer.allocate(BYTES)
                 .putInt(partitionId)
                 .putLong(incarnation)
                 .putLong(token);
-        bytes.putInt(checksum(bytes.array(), group));
+        bytes.putInt(group.checksum(bytes.array()));
         return Base64.getUrlEncoder().encodeToString(bytes.array());
     }
 
@@ -39,24 +52,12 @@ public record ClaimId(int partitionId, long incarnation, long token) {
         }
         ByteBuffer bytes = ByteBuffer.wrap(Base64.getUrlDecoder().decode(text));
         var id = new ClaimId(bytes.getInt(), bytes.getLong(), bytes.getLong());
-        if (bytes.getInt() != checksum(bytes.array(), group)) {
+        if (bytes.getInt() != group.checksum(bytes.array())) {
             throw new KeptlogException(
                     ErrorCode.CLAIM_NOT_FOUND,
                     "This group has given out no such claim. The id is damaged, or belongs to another group or to a deleted one.",
                     "claim_id");
         }
         return id;
-    }
-
-    private static int checksum(byte[] id, Group group) {
-        var crc = new CRC32C();
-        crc.update(id, 0, CHECKED_BYTES);
-        crc.update(ByteBuffer.allocate(3 * Integer.BYTES + Long.BYTES)
-                .putInt(group.streamId())
-                .putInt(group.topicId())
-                .putInt(group.groupId())
-                .putLong(group.createdAtMicros())
-                .flip());
-        return (int) crc.getValue();
     }
 }

@@ -8,9 +8,9 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The reply to a claim: the messages that the worker got, and their lease.
+ * The reply to a claim or a receive: the messages that the worker got, and their lease.
  *
- * @param offsets ascending; empty if there was nothing to claim
+ * @param offsets ascending, except that a receive has them key by key; empty if there was nothing to claim
  * @param deliveries for each offset, how often it was delivered, including this time
  * @param gaps messages that the group found missing since its last claim in this partition
  * @param past what happened to these messages before; null if nothing special did, and from a broker of an earlier release

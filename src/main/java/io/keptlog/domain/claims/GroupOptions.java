@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param pauseReason why the group has paused itself; null if it runs, or if a user paused it
  * @param pauseAfter the group pauses itself after this many dead letters in a row in one partition; 0 = never
  * @param explicit sorted keys of the options that a client set
+ * @param queue null unless the group is a queue
  */
 public record GroupOptions(
         Order order,
@@ -28,20 +29,72 @@ public record GroupOptions(
         boolean paused,
         @Nullable String pauseReason,
         int pauseAfter,
-        Set<String> explicit) {
+        Set<String> explicit,
+        @Nullable QueueEntry queue) {
     public static final long FIRST = 0;
     public static final long LEASE_MIN_MILLIS = 1_000;
     public static final long LEASE_MAX_MILLIS = 3_600_000;
+    /** The lease of a received message may also be 0. */
+    public static final long QUEUE_LEASE_MAX_MILLIS = 12 * 3_600_000L;
     /** The longest back-off, delay of a release, or delay of a group: 30 days. */
     public static final long PAUSE_MAX_MILLIS = 30L * 24 * 3_600_000;
     /** The highest {@code max_deliveries}. */
     public static final int DELIVERIES_MAX = 10_000;
+    /** The {@code max_deliveries} of a queue that has no limit. Users write and read it as 0. */
+    public static final int UNLIMITED_DELIVERIES = Integer.MAX_VALUE;
 
     public static final GroupOptions DEFAULT = new GroupOptions(
             Order.KEY, FIRST, 30_000, 1_000, 300_000, 10, null, OnDeadLetter.BLOCK, 0, false, null, 100, Set.of());
+    /** A queue makes no dead letters unless it is told to, and has no back-off. */
+    public static final GroupOptions QUEUE_DEFAULT = new GroupOptions(
+            Order.NONE,
+            FIRST,
+            30_000,
+            0,
+            300_000,
+            UNLIMITED_DELIVERIES,
+            null,
+            OnDeadLetter.BLOCK,
+            0,
+            false,
+            null,
+            0,
+            Set.of());
 
     public GroupOptions {
         explicit = Collections.unmodifiableSortedSet(new TreeSet<>(explicit));
+    }
+
+    /** Only the options that every stored format has. */
+    public GroupOptions(
+            Order order,
+            long startMicros,
+            long leaseMillis,
+            long backoffMillis,
+            long backoffMaxMillis,
+            int maxDeliveries,
+            @Nullable DeadLetterTopic deadLetterTopic,
+            OnDeadLetter onDeadLetter,
+            long delayMillis,
+            boolean paused,
+            @Nullable String pauseReason,
+            int pauseAfter,
+            Set<String> explicit) {
+        this(
+                order,
+                startMicros,
+                leaseMillis,
+                backoffMillis,
+                backoffMaxMillis,
+                maxDeliveries,
+                deadLetterTopic,
+                onDeadLetter,
+                delayMillis,
+                paused,
+                pauseReason,
+                pauseAfter,
+                explicit,
+                null);
     }
 
     /** Which messages must wait for earlier ones. */
@@ -70,6 +123,14 @@ public record GroupOptions(
     }
 
     public GroupOptions pausedBecause(String reason) {
+        return with(true, reason, queue);
+    }
+
+    public GroupOptions withQueue(QueueEntry newQueue) {
+        return with(paused, pauseReason, newQueue);
+    }
+
+    private GroupOptions with(boolean newPaused, @Nullable String newPauseReason, @Nullable QueueEntry newQueue) {
         return new GroupOptions(
                 order,
                 startMicros,
@@ -80,9 +141,10 @@ public record GroupOptions(
                 deadLetterTopic,
                 onDeadLetter,
                 delayMillis,
-                true,
-                reason,
+                newPaused,
+                newPauseReason,
                 pauseAfter,
-                explicit);
+                explicit,
+                newQueue);
     }
 }

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.groups;
 
-import com.github.benmanes.caffeine.cache.Cache;
-import com.github.benmanes.caffeine.cache.Caffeine;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
@@ -16,6 +14,7 @@ import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimId;
 import io.keptlog.domain.claims.Grant;
+import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.GroupOptions.Order;
 import io.keptlog.domain.claims.Settled;
 import io.keptlog.service.CatalogLookup;
@@ -25,6 +24,7 @@ import io.keptlog.service.OpenLogs;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.Format;
+import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
@@ -35,21 +35,11 @@ import org.jspecify.annotations.Nullable;
  * SYNC_FAILED a call may have been carried out; after any other error nothing changed. Thread-safe.
  */
 public final class ClaimService {
-    private static final int TURNS_REMEMBERED_MAX = 10_000;
-
-    /** A wait that ends empty reports a failure only if it is this recent: a failover that is over is no news. */
-    private static final int FAILURE_COUNTS_MILLIS = 2_000;
-
     private final Catalog catalog;
     private final OpenLogs openLogs;
     private final ClaimRouter router;
-    private final ClaimWaiters waiters;
+    private final WorkFinder finder;
     private final Duration writeTimeout;
-    /** The partition that each group tries first. */
-    private final Cache<ClaimId.Group, Integer> turns = Caffeine.newBuilder()
-            .maximumSize(TURNS_REMEMBERED_MAX)
-            .executor(Runnable::run)
-            .build();
 
     public ClaimService(
             Catalog catalog,
@@ -60,7 +50,8 @@ public final class ClaimService {
         this.catalog = catalog;
         this.openLogs = openLogs;
         this.router = router;
-        this.waiters = new ClaimWaiters(catalog, router, waitingClients);
+        this.finder =
+                new WorkFinder(catalog, openLogs, new ClaimWaiters(catalog, router, waitingClients), writeTimeout);
         this.writeTimeout = writeTimeout;
     }
 
@@ -110,109 +101,48 @@ public final class ClaimService {
                 : CatalogLookup.partition(group.topic, request.partitionId)
                         .ref()
                         .partitionId();
-        var search = new Search(request, group.id());
-        // If others wait for any partition, none has work.
-        if (request.waitFor.isZero() || !waiters.hasIdleWorkers(group.id())) {
-            search.tryAll(group.topic.partitions().size(), only);
-        }
-        // A wait takes a thread in each partition, and only the memory budget of the groups limits these.
-        if (search.found == null && search.noMemory != null) {
-            throw search.noMemory;
-        }
-        if (search.found == null && !request.waitFor.isZero()) {
-            waiters.await(group.id(), only, request.userId, Deadline.in(request.waitFor), around, search::tryPartition);
-        }
-        if (search.found == null
-                && search.failure != null
-                && (request.waitFor.isZero() || !search.failureCounts.passed())) {
-            throw search.failure;
-        }
-        return search.found;
+        return finder
+                .find(
+                        new WorkFinder.Request(request.name, group, only, request.userId, request.waitFor),
+                        around,
+                        (current, partition, log, deadline) -> claimIn(current, partition, log, request, deadline),
+                        found -> false)
+                .stream()
+                .findFirst()
+                .orElse(null);
     }
 
-    /** One request's attempts. A partition that fails does not keep the others from being served. */
-    private final class Search {
-        private final ClaimRequest request;
-        private final ClaimId.Group groupId;
-        private @Nullable Claimed found;
-        private @Nullable KeptlogException failure;
-        private @Nullable KeptlogException noMemory;
-        private Deadline failureCounts = Deadline.inMillis(0);
+    private @Nullable Claimed claimIn(
+            Group group, PartitionSpec partition, PartitionLog log, ClaimRequest request, Deadline deadline) {
+        GroupOptions options = group.entry.options();
+        // The lease of a queue can be shorter or longer than a claim allows.
+        long leaseMillis = request.leaseMillis != null
+                ? request.leaseMillis
+                : Math.clamp(options.leaseMillis(), GroupOptions.LEASE_MIN_MILLIS, GroupOptions.LEASE_MAX_MILLIS);
 
-        Search(ClaimRequest request, ClaimId.Group groupId) {
-            this.request = request;
-            this.groupId = groupId;
+        Grant grant = router.call(
+                partition,
+                group.entry.id(),
+                new ClaimCall.Claim(
+                        request.userId, request.maxMessages, request.maxBytes, leaseMillis, request.prefetch),
+                deadline);
+        if (grant.isEmpty()) {
+            return null;
         }
+        int partitionId = partition.ref().partitionId();
+        String claimId = new ClaimId(partitionId, partition.incarnation(), grant.token()).text(group.id());
+        return new Claimed(claimId, partitionId, options.order(), grant, messages(log, grant, grant.offsets()));
+    }
 
-        void tryAll(int partitions, int only) {
-            if (only != ClaimWaiters.ANY_PARTITION) {
-                tryPartition(only);
-                return;
-            }
-            var deadline = Deadline.in(writeTimeout);
-            int first = turns.get(groupId, id -> 0);
-            for (int tried = 0; tried < partitions && found == null && !deadline.passed(); tried++) {
-                int partition = (first + tried) % partitions;
-                if (partitions > 1) {
-                    turns.put(groupId, partition + 1);
-                }
-                tryPartition(partition);
-            }
-        }
+    /** @param offsets some of the grant's, ascending */
+    JobMessages messages(PartitionLog log, Grant grant, long[] offsets) {
+        return new JobMessages(
+                catalog, openLogs, log, offsets, grant.pastOrNone().copies());
+    }
 
-        ClaimWaiters.Attempt tryPartition(int partitionId) {
-            Group group = Group.find(catalog.state(), request.name);
-            if (!group.id().equals(groupId)) {
-                throw new KeptlogException(
-                        ErrorCode.CONSUMER_GROUP_ID_NOT_FOUND,
-                        "The group was deleted while this claim waited.",
-                        "group_id");
-            }
-            if (request.partitionId == null
-                    && partitionId >= group.topic.partitions().size()) {
-                return ClaimWaiters.Attempt.EMPTY;
-            }
-            PartitionSpec partition = CatalogLookup.partition(group.topic, partitionId);
-            long leaseMillis = request.leaseMillis != null
-                    ? request.leaseMillis
-                    : group.entry.options().leaseMillis();
-            var deadline = Deadline.in(writeTimeout);
-            try {
-                var log = openLogs.require(partition, deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED);
-                Grant grant = router.call(
-                        partition,
-                        groupId.groupId(),
-                        new ClaimCall.Claim(
-                                request.userId, request.maxMessages, request.maxBytes, leaseMillis, request.prefetch),
-                        deadline);
-                if (grant.isEmpty()) {
-                    return ClaimWaiters.Attempt.EMPTY;
-                }
-                String claimId = new ClaimId(partitionId, partition.incarnation(), grant.token()).text(groupId);
-                found = new Claimed(
-                        claimId,
-                        partitionId,
-                        group.entry.options().order(),
-                        grant,
-                        new JobMessages(
-                                catalog,
-                                openLogs,
-                                log,
-                                grant.offsets(),
-                                grant.pastOrNone().copies()));
-                return ClaimWaiters.Attempt.CLAIMED;
-            } catch (KeptlogException e) {
-                if (e.code() == ErrorCode.SERVER_BUSY) {
-                    noMemory = e;
-                }
-                // A purge has replaced the partition since it was looked up.
-                if (e.code() != ErrorCode.PARTITION_NOT_FOUND) {
-                    failure = e;
-                    failureCounts = Deadline.inMillis(FAILURE_COUNTS_MILLIS);
-                }
-                return ClaimWaiters.Attempt.FAILED;
-            }
-        }
+    /** Claims and receives of a group wait in the same line. */
+    WorkFinder finder() {
+        return finder;
     }
 
     /** The first claim of a group is noted in the catalog. */
@@ -240,11 +170,7 @@ public final class ClaimService {
     public Receipt settle(GroupName name, String claimId, LongFunction<ClaimCall.Settling> call) {
         Group group = Group.find(catalog.state(), name);
         ClaimId id = ClaimId.parse(claimId, group.id());
-        PartitionSpec partition = partitionOf(group, id);
-        if (partition == null) {
-            // Another broker may have added the partition a moment ago.
-            partition = partitionOf(Group.find(catalog.latest(), name), id);
-        }
+        PartitionSpec partition = findPartition(name, group, id.partitionId(), id.incarnation());
         if (partition == null) {
             throw new KeptlogException(
                     ErrorCode.CLAIM_EXPIRED,
@@ -254,12 +180,22 @@ public final class ClaimService {
         return call(group, partition, call.apply(id.token()));
     }
 
-    private static @Nullable PartitionSpec partitionOf(Group group, ClaimId id) {
-        if (id.partitionId() < 0 || id.partitionId() >= group.topic.partitions().size()) {
+    /** Null if the partition was purged or deleted. */
+    @Nullable
+    PartitionSpec findPartition(GroupName name, Group group, int partitionId, long incarnation) {
+        PartitionSpec partition = partitionOf(group, partitionId, incarnation);
+        // Another broker may have added the partition a moment ago.
+        return partition != null
+                ? partition
+                : partitionOf(Group.find(catalog.latest(), name), partitionId, incarnation);
+    }
+
+    private static @Nullable PartitionSpec partitionOf(Group group, int partitionId, long incarnation) {
+        if (partitionId < 0 || partitionId >= group.topic.partitions().size()) {
             return null;
         }
-        PartitionSpec partition = CatalogLookup.partition(group.topic, id.partitionId());
-        return partition.incarnation() == id.incarnation() ? partition : null;
+        PartitionSpec partition = CatalogLookup.partition(group.topic, partitionId);
+        return partition.incarnation() == incarnation ? partition : null;
     }
 
     /** @param partitionId unsigned 32-bit number */

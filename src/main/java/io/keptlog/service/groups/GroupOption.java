@@ -29,7 +29,12 @@ public enum GroupOption {
     ON_DEAD_LETTER,
     DELAY,
     PAUSED,
-    PAUSE_AFTER;
+    PAUSE_AFTER,
+    /**
+     * Makes the group an SQS queue of this name, which must be unique in the stream. A queue has the order {@code none}, or {@code key} if its name ends in
+     * {@code .fifo}. Its {@code lease} may be from 0s to 12h, and {@code backoff}, {@code pause_after} and {@code max_deliveries} (no limit) default to 0.
+     */
+    QUEUE;
 
     public static final List<String> KEYS =
             Arrays.stream(values()).map(GroupOption::key).toList();
@@ -75,12 +80,14 @@ public enum GroupOption {
             case LEASE -> duration(options.leaseMillis());
             case BACKOFF -> duration(options.backoffMillis());
             case BACKOFF_MAX -> duration(options.backoffMaxMillis());
-            case MAX_DELIVERIES -> Integer.toString(options.maxDeliveries());
+            case MAX_DELIVERIES -> Integer.toString(
+                    options.maxDeliveries() == GroupOptions.UNLIMITED_DELIVERIES ? 0 : options.maxDeliveries());
             case DEAD_LETTER_TOPIC -> deadLetterTopic;
             case ON_DEAD_LETTER -> word(options.onDeadLetter());
             case DELAY -> duration(options.delayMillis());
             case PAUSED -> Boolean.toString(options.paused());
             case PAUSE_AFTER -> Integer.toString(options.pauseAfter());
+            case QUEUE -> options.queue() == null ? "" : options.queue().name();
         };
     }
 

@@ -8,6 +8,8 @@ import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.QueueEntry;
+import io.keptlog.service.Micros;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.EnumMap;
@@ -18,11 +20,15 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /** What one request changes in the options of a group. */
 final class GroupOptionsUpdate {
     private static final ErrorCode INVALID = ErrorCode.INVALID_OPTION_VALUE;
     private static final int PAUSE_AFTER_MAX = 1_000_000;
+    /** The options whose default is another for a queue. */
+    private static final Set<GroupOption> OF_QUEUES =
+            Set.of(GroupOption.BACKOFF, GroupOption.MAX_DELIVERIES, GroupOption.PAUSE_AFTER);
 
     private final Map<GroupOption, String> texts = new EnumMap<>(GroupOption.class);
     private final Set<GroupOption> reset = EnumSet.noneOf(GroupOption.class);
@@ -43,20 +49,32 @@ final class GroupOptionsUpdate {
                 throw new KeptlogException(INVALID, "'" + key + "' cannot be set and reset at once.", key);
             }
         }
+        if (texts.remove(GroupOption.QUEUE, "")) {
+            reset.add(GroupOption.QUEUE);
+        }
+    }
+
+    boolean namesAQueue() {
+        return texts.containsKey(GroupOption.QUEUE);
     }
 
     /** @throws KeptlogException INVALID_OPTION_VALUE, OPTION_NOT_UPDATABLE, UNAUTHORIZED */
     GroupEntry applyTo(CatalogState state, TopicEntry topic, GroupEntry group) {
-        GroupOptions old = group.options();
-        Set<String> explicit = new TreeSet<>(old.explicit());
+        Set<String> explicit = new TreeSet<>(group.options().explicit());
         texts.keySet().forEach(option -> explicit.add(option.key()));
         reset.forEach(option -> explicit.remove(option.key()));
 
-        GroupOptions.Order order = choice(GroupOption.ORDER, old, GroupOptions::order, GroupOptions.Order.values());
-        if (group.claimed() && order != old.order()) {
+        QueueEntry queue = queue(state, topic, group);
+        var old =
+                new Base(group.options(), queue == null ? GroupOptions.DEFAULT : GroupOptions.QUEUE_DEFAULT, explicit);
+        GroupOptions.Order order = order(old, queue);
+        if (group.claimed() && order != group.options().order()) {
             throw new KeptlogException(
                     ErrorCode.OPTION_NOT_UPDATABLE,
-                    "'order' cannot be changed after the group's first claim; create another group.",
+                    queue == null
+                            ? "'order' cannot be changed after the group's first claim; create another group."
+                            : "A queue of this name needs the order '" + GroupOption.word(order)
+                                    + "', but the order of this group is fixed; create another group.",
                     GroupOption.ORDER.key());
         }
         long backoffMillis = pause(GroupOption.BACKOFF, old, GroupOptions::backoffMillis);
@@ -74,7 +92,7 @@ final class GroupOptionsUpdate {
                 text -> oneOf(GroupOption.PAUSED, text, List.of("false", "true")) == 1);
         String start = texts.get(GroupOption.START);
         String deadLetterTopic = texts.get(GroupOption.DEAD_LETTER_TOPIC);
-        return group.with(new GroupOptions(
+        GroupEntry changed = group.with(new GroupOptions(
                 order,
                 start == null
                         ? base(GroupOption.START, old).startMicros()
@@ -86,35 +104,90 @@ final class GroupOptionsUpdate {
                         text -> GroupOption.millis(
                                 text,
                                 GroupOption.LEASE.key(),
-                                GroupOptions.LEASE_MIN_MILLIS,
-                                GroupOptions.LEASE_MAX_MILLIS,
+                                queue == null ? GroupOptions.LEASE_MIN_MILLIS : 0,
+                                queue == null ? GroupOptions.LEASE_MAX_MILLIS : GroupOptions.QUEUE_LEASE_MAX_MILLIS,
                                 INVALID)),
                 backoffMillis,
                 backoffMaxMillis,
-                number(GroupOption.MAX_DELIVERIES, old, GroupOptions::maxDeliveries, 1, GroupOptions.DELIVERIES_MAX),
+                maxDeliveries(old, queue != null),
                 deadLetterTopic == null
                         ? base(GroupOption.DEAD_LETTER_TOPIC, old).deadLetterTopic()
                         : DeadLetterTopics.choose(state, topic, deadLetterTopic, userId),
                 choice(GroupOption.ON_DEAD_LETTER, old, GroupOptions::onDeadLetter, GroupOptions.OnDeadLetter.values()),
                 pause(GroupOption.DELAY, old, GroupOptions::delayMillis),
                 paused,
-                paused ? old.pauseReason() : null,
+                paused ? group.options().pauseReason() : null,
                 number(GroupOption.PAUSE_AFTER, old, GroupOptions::pauseAfter, 0, PAUSE_AFTER_MAX),
-                explicit));
+                explicit,
+                queue));
+        // A queue keeps its messages even before the first receive.
+        return queue == null ? changed : changed.afterFirstClaim();
     }
+
+    private @Nullable QueueEntry queue(CatalogState state, TopicEntry topic, GroupEntry group) {
+        QueueEntry old =
+                reset.contains(GroupOption.QUEUE) ? null : group.options().queue();
+        String name = texts.get(GroupOption.QUEUE);
+        if (name == null || (old != null && old.name().equals(name))) {
+            return old;
+        }
+        if (!QueueEntry.isValidName(name)) {
+            throw new KeptlogException(
+                    INVALID,
+                    "'queue' must have 1 to " + QueueEntry.NAME_MAX
+                            + " letters, digits, '-' and '_', and may end in '.fifo'.",
+                    GroupOption.QUEUE.key());
+        }
+        if (Queue.find(state, topic.streamId(), name) != null) {
+            throw new KeptlogException(
+                    INVALID, "The stream already has a queue named '" + name + "'.", GroupOption.QUEUE.key());
+        }
+        return old == null
+                ? new QueueEntry(name, Micros.of(now))
+                : new QueueEntry(name, Micros.of(now), old.attributes(), old.tags());
+    }
+
+    private GroupOptions.Order order(Base old, @Nullable QueueEntry queue) {
+        GroupOptions.Order chosen = choice(GroupOption.ORDER, old, GroupOptions::order, GroupOptions.Order.values());
+        if (queue == null) {
+            return chosen;
+        }
+        GroupOptions.Order needed = queue.fifo() ? GroupOptions.Order.KEY : GroupOptions.Order.NONE;
+        if (chosen != needed && old.explicit.contains(GroupOption.ORDER.key())) {
+            throw new KeptlogException(
+                    INVALID,
+                    "A queue has the order 'key' if its name ends in '.fifo', and 'none' otherwise; leave 'order' out.",
+                    GroupOption.ORDER.key());
+        }
+        return needed;
+    }
+
+    private int maxDeliveries(Base old, boolean isQueue) {
+        int max = number(
+                GroupOption.MAX_DELIVERIES,
+                old,
+                GroupOptions::maxDeliveries,
+                isQueue ? 0 : 1,
+                GroupOptions.DELIVERIES_MAX);
+        return max == 0 ? GroupOptions.UNLIMITED_DELIVERIES : max;
+    }
+
+    /** @param explicit after this request */
+    private record Base(GroupOptions before, GroupOptions defaults, Set<String> explicit) {}
 
     /** Where an option that the request does not set gets its value. */
-    private GroupOptions base(GroupOption option, GroupOptions old) {
-        return reset.contains(option) ? GroupOptions.DEFAULT : old;
+    private GroupOptions base(GroupOption option, Base old) {
+        boolean isDefault =
+                reset.contains(option) || (OF_QUEUES.contains(option) && !old.explicit.contains(option.key()));
+        return isDefault ? old.defaults : old.before;
     }
 
-    private <T> T value(
-            GroupOption option, GroupOptions old, Function<GroupOptions, T> read, Function<String, T> parse) {
+    private <T> T value(GroupOption option, Base old, Function<GroupOptions, T> read, Function<String, T> parse) {
         String text = texts.get(option);
         return text == null ? read.apply(base(option, old)) : parse.apply(text);
     }
 
-    private long pause(GroupOption option, GroupOptions old, Function<GroupOptions, Long> read) {
+    private long pause(GroupOption option, Base old, Function<GroupOptions, Long> read) {
         return value(
                 option,
                 old,
@@ -122,7 +195,7 @@ final class GroupOptionsUpdate {
                 text -> GroupOption.millis(text, option.key(), 0, GroupOptions.PAUSE_MAX_MILLIS, INVALID));
     }
 
-    private int number(GroupOption option, GroupOptions old, Function<GroupOptions, Integer> read, int min, int max) {
+    private int number(GroupOption option, Base old, Function<GroupOptions, Integer> read, int min, int max) {
         return value(option, old, read, text -> Quantities.number(text.strip())
                 .filter(number -> number >= min && number <= max)
                 .orElseThrow(() -> new KeptlogException(
@@ -132,8 +205,7 @@ final class GroupOptionsUpdate {
                 .intValue());
     }
 
-    private <E extends Enum<E>> E choice(
-            GroupOption option, GroupOptions old, Function<GroupOptions, E> read, E[] all) {
+    private <E extends Enum<E>> E choice(GroupOption option, Base old, Function<GroupOptions, E> read, E[] all) {
         return value(
                 option,
                 old,

@@ -13,6 +13,7 @@ import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
 import io.keptlog.service.FormatGate;
@@ -31,6 +32,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
@@ -70,6 +72,7 @@ public final class GroupService {
                     topic,
                     group,
                     Arrays.stream(GroupOption.values())
+                            .filter(o -> o != GroupOption.QUEUE || options.queue() != null)
                             .map(o -> new OptionValue(
                                     o.key(),
                                     o.kind(),
@@ -128,8 +131,33 @@ public final class GroupService {
 
     /** @param userId with whose rights dead letters will be sent */
     public GroupView create(Identifier stream, Identifier topic, String name, Map<String, String> options, int userId) {
-        new FormatGate(catalog).require(Format.EVENTS, OPTIONS);
-        return create(stream, topic, name, new GroupOptionsUpdate(options, Set.of(), userId, clock.instant())::applyTo);
+        return create(stream, topic, name, options, userId, UnaryOperator.identity());
+    }
+
+    /** @param details sets the attributes and tags if the group is a queue, in the same change of the catalog. It must keep the name, and may throw */
+    public GroupView create(
+            Identifier stream,
+            Identifier topic,
+            String name,
+            Map<String, String> options,
+            int userId,
+            UnaryOperator<QueueEntry> details) {
+        return create(stream, topic, name, changeOf(options, Set.of(), userId, details));
+    }
+
+    private Change changeOf(
+            Map<String, String> options, Set<String> reset, int userId, UnaryOperator<QueueEntry> details) {
+        var gate = new FormatGate(catalog);
+        gate.require(Format.EVENTS, OPTIONS);
+        var update = new GroupOptionsUpdate(options, reset, userId, clock.instant());
+        if (update.namesAQueue()) {
+            gate.require(Format.QUEUES, "Queues");
+        }
+        return (state, topic, group) -> {
+            GroupEntry changed = update.applyTo(state, topic, group);
+            QueueEntry queue = changed.options().queue();
+            return queue == null ? changed : changed.with(changed.options().withQueue(details.apply(queue)));
+        };
     }
 
     private interface Change {
@@ -163,8 +191,17 @@ public final class GroupService {
 
     /** @param reset keys of options that return to their default */
     public void update(GroupName name, Map<String, String> options, Set<String> reset, int userId) {
-        new FormatGate(catalog).require(Format.EVENTS, OPTIONS);
-        change(name, new GroupOptionsUpdate(options, reset, userId, clock.instant())::applyTo);
+        update(name, options, reset, userId, UnaryOperator.identity());
+    }
+
+    /** @param details as for a new group */
+    public void update(
+            GroupName name,
+            Map<String, String> options,
+            Set<String> reset,
+            int userId,
+            UnaryOperator<QueueEntry> details) {
+        change(name, changeOf(options, reset, userId, details));
     }
 
     private void change(GroupName name, Change change) {

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.Grant;
+import io.keptlog.domain.claims.HandleResults.Outcome;
+import io.keptlog.domain.claims.ReceiptHandle;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * The rules for an SQS queue: receiving and deleting messages, and changing their visibility. A receive leaves no claim. Each message has its lease and the
+ * mark of its receipt handle in its {@link Job}, so any number can be in flight, and they can be deleted in any order. Part of {@link ClaimMachine}. Not
+ * thread-safe.
+ */
+final class QueueRules {
+    private final Window window;
+    private final PendingChanges changes;
+    private final JobTransitions transitions;
+    private final RandomGenerator random;
+
+    QueueRules(ClaimState state, PendingChanges changes, JobTransitions transitions, RandomGenerator random) {
+        this.window = state.window;
+        this.changes = changes;
+        this.transitions = transitions;
+        this.random = random;
+    }
+
+    /**
+     * Turns the picked jobs that have had their last delivery into dead letters. As in SQS, this happens at the next receive, and not at the end of the lease,
+     * so that the last handle works until then.
+     *
+     * @return how many there were
+     */
+    int redrive(List<Job> picked, int maxDeliveries) {
+        List<Job> exhausted =
+                picked.stream().filter(job -> job.deliveries >= maxDeliveries).toList();
+        transitions.apply(exhausted, job -> JobTransitions.dead(job, job.reason));
+        return exhausted.size();
+    }
+
+    /** @param jobs from {@link ClaimMachine#pick} */
+    Grant receive(List<Job> jobs, ClaimCall.Receive call) {
+        if (jobs.isEmpty()) {
+            return Grant.NOTHING;
+        }
+        int mark = newMark();
+        // A receive cannot report gaps, so they stay for a claim. They are logged and counted as lost in any case.
+        Grant grant = JobTransitions.grant(mark, call.leaseMillis(), jobs, List.of(), false);
+        jobs.stream()
+                .collect(Collectors.groupingBy(job -> job.deliveries + 1))
+                .forEach((deliveries, alike) -> changes.make(new Change.Leased(
+                        OffsetRanges.of(alike.stream()), deliveries, mark, call.userId(), call.leaseMillis())));
+        return grant;
+    }
+
+    private int newMark() {
+        int mark;
+        do {
+            mark = random.nextInt();
+        } while (!Job.isMark(mark));
+        return mark;
+    }
+
+    List<Outcome> delete(ClaimCall.Delete call) {
+        List<Outcome> outcomes = call.handles().stream().map(this::check).toList();
+        long[] offsets = IntStream.range(0, outcomes.size())
+                .filter(i -> outcomes.get(i) == Outcome.DONE)
+                .mapToLong(i -> call.handles().get(i).offset())
+                .distinct()
+                .toArray();
+        if (offsets.length > 0) {
+            changes.make(new Change.Finished(OffsetRanges.of(offsets)));
+            transitions.count(offsets.length, 0);
+            transitions.resetConsecutiveDead();
+        }
+        return outcomes;
+    }
+
+    List<Outcome> changeVisibility(ClaimCall.ChangeVisibility call) {
+        var outcomes = new ArrayList<Outcome>();
+        for (ClaimCall.ChangeVisibility.Entry entry : call.entries()) {
+            Outcome outcome = check(entry.handle());
+            if (outcome == Outcome.DONE) {
+                Job job = Objects.requireNonNull(window.get(entry.handle().offset()));
+                changes.make(new Change.Leased(
+                        OffsetRanges.of(job.offset), job.deliveries, job.mark, call.userId(), entry.leaseMillis()));
+            }
+            outcomes.add(outcome);
+        }
+        return outcomes;
+    }
+
+    /** {@link Outcome#DONE} if the handle is valid. It stays so after the end of its lease, until the next receive. */
+    private Outcome check(ReceiptHandle handle) {
+        Job job = window.get(handle.offset());
+        if (job == null || job.phase == Phase.MOVED) {
+            return Outcome.GONE;
+        }
+        // A checksum does not keep anybody from making up a handle, so it must not match an undelivered or a claimed
+        // job.
+        boolean received = job.hasOwnLease() || (job.phase == Phase.WAITING && Job.isMark(job.mark));
+        return received && job.mark == handle.mark() ? Outcome.DONE : Outcome.STALE;
+    }
+}

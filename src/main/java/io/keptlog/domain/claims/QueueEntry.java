@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.domain.claims;
+
+import java.util.Collections;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+
+/**
+ * Makes a group an SQS queue. Stored in the catalog as JSON: the names of the components must not change.
+ *
+ * @param name unique in the stream
+ * @param attributes those of SQS that no option of the group or topic stands for
+ */
+public record QueueEntry(
+        String name, long modifiedAtMicros, SortedMap<String, String> attributes, SortedMap<String, String> tags) {
+    public static final int NAME_MAX = 80;
+
+    private static final String FIFO = ".fifo";
+    private static final Pattern NAME = Pattern.compile("[A-Za-z0-9_-]+(\\.fifo)?");
+
+    public QueueEntry {
+        attributes = Collections.unmodifiableSortedMap(new TreeMap<>(attributes));
+        tags = Collections.unmodifiableSortedMap(new TreeMap<>(tags));
+    }
+
+    public QueueEntry(String name, long nowMicros) {
+        this(name, nowMicros, new TreeMap<>(), new TreeMap<>());
+    }
+
+    public static boolean isValidName(String name) {
+        return name.length() <= NAME_MAX && NAME.matcher(name).matches();
+    }
+
+    public boolean fifo() {
+        return name.endsWith(FIFO);
+    }
+}

@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.groups;
+
+import io.keptlog.claims.ClaimRouter;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.Grant;
+import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.HandleResults;
+import io.keptlog.domain.claims.HandleResults.Outcome;
+import io.keptlog.domain.claims.QueueCounts;
+import io.keptlog.domain.claims.ReceiptHandle;
+import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.domain.message.RecordReader;
+import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.service.groups.ClaimService.Group;
+import io.keptlog.service.groups.ClaimService.Receipt;
+import io.keptlog.storage.PartitionLog;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The consumer's side of an SQS queue: receive, delete, change visibility and count. It checks no permission. After OFFSET_WRITE_TIMEOUT and SYNC_FAILED a call
+ * may have been carried out; after any other error nothing changed. Thread-safe.
+ */
+public final class QueueService {
+    /** In one receive. */
+    public static final int MESSAGES_MAX = 10;
+    /** Of the payloads that one partition gives to a receive. The first message is taken whatever its size. */
+    private static final long RECEIVE_MAX_BYTES = 16 << 20;
+
+    private final ClaimService claims;
+    private final ClaimRouter router;
+    private final Duration writeTimeout;
+
+    public QueueService(ClaimService claims, ClaimRouter router, Duration writeTimeout) {
+        this.claims = claims;
+        this.router = router;
+        this.writeTimeout = writeTimeout;
+    }
+
+    /** @param leaseMillis up to {@link GroupOptions#QUEUE_LEASE_MAX_MILLIS}; null for the group's lease */
+    public record ReceiveRequest(int userId, int maxMessages, Duration waitFor, @Nullable Long leaseMillis) {}
+
+    /** @param receiveCount includes this receive */
+    public record Delivery(String handle, int partitionId, long offset, int receiveCount) {}
+
+    public interface Visitor<X extends Exception> {
+        /** @param message valid during this call */
+        void visit(Delivery delivery, RecordReader message, EventAttributes attributes) throws X;
+    }
+
+    /** Messages of one partition with ascending offsets. */
+    private record Part(List<Delivery> deliveries, JobMessages messages) {}
+
+    /** The messages of one receive, whose payloads are read when they are visited. */
+    public static final class Received {
+        private final List<Part> parts = new ArrayList<>();
+
+        private Received() {}
+
+        public boolean isEmpty() {
+            return parts.isEmpty();
+        }
+
+        public List<String> handles() {
+            return parts.stream()
+                    .flatMap(part -> part.deliveries.stream())
+                    .map(Delivery::handle)
+                    .toList();
+        }
+
+        private int size() {
+            return parts.stream().mapToInt(part -> part.deliveries.size()).sum();
+        }
+
+        /** In the order of delivery. Leaves out a message that was deleted from the log since it was received. */
+        public <X extends Exception> void forEach(Visitor<X> visitor) throws X {
+            for (Part part : parts) {
+                List<Gap> unused = part.messages.forEach(
+                        (index, message, attributes) -> visitor.visit(part.deliveries.get(index), message, attributes));
+            }
+        }
+    }
+
+    /**
+     * Receives what is visible in any partition, or waits for something.
+     *
+     * @param around as for {@link ClaimService#claim}
+     */
+    public Received receive(Queue queue, ReceiveRequest request, Consumer<Runnable> around) {
+        var received = new Received();
+        List<Grant> unused = claims.finder()
+                .find(
+                        new WorkFinder.Request(
+                                queue.groupName(),
+                                groupOf(queue),
+                                ClaimWaiters.ANY_PARTITION,
+                                request.userId,
+                                request.waitFor),
+                        around,
+                        (group, partition, log, deadline) -> {
+                            long leaseMillis = Objects.requireNonNullElse(
+                                    request.leaseMillis, group.entry().options().leaseMillis());
+                            var call = new ClaimCall.Receive(
+                                    request.userId,
+                                    request.maxMessages - received.size(),
+                                    RECEIVE_MAX_BYTES,
+                                    leaseMillis);
+                            Grant grant = router.call(partition, group.entry().id(), call, deadline);
+                            received.parts.addAll(parts(group, partition, log, grant));
+                            return grant.isEmpty() ? null : grant;
+                        },
+                        grants -> received.size() < request.maxMessages);
+        return received;
+    }
+
+    private static Group groupOf(Queue queue) {
+        return new Group(queue.topic(), queue.group());
+    }
+
+    /** A FIFO queue delivers key by key, but the log is read in the order of the offsets. */
+    private List<Part> parts(Group group, PartitionSpec partition, PartitionLog log, Grant grant) {
+        var parts = new ArrayList<Part>();
+        var deliveries = new ArrayList<Delivery>();
+        long[] offsets = grant.offsets();
+        int partitionId = partition.ref().partitionId();
+        for (int i = 0; i < offsets.length; i++) {
+            var handle = new ReceiptHandle(partitionId, partition.incarnation(), offsets[i], (int) grant.token());
+            deliveries.add(new Delivery(handle.text(group.id()), partitionId, offsets[i], grant.deliveries()[i]));
+            if (i + 1 == offsets.length || offsets[i + 1] < offsets[i]) {
+                long[] ascending =
+                        deliveries.stream().mapToLong(Delivery::offset).toArray();
+                parts.add(new Part(List.copyOf(deliveries), claims.messages(log, grant, ascending)));
+                deliveries.clear();
+            }
+        }
+        return parts;
+    }
+
+    /**
+     * @param errors for each entry, in order: null after a success, CLAIM_NOT_FOUND for a handle that is not of this queue, CLAIM_EXPIRED for one that is no
+     *     longer valid, or the failure of the entry's partition
+     * @param receipts of the partitions that have answered
+     */
+    public record Results(List<@Nullable KeptlogException> errors, List<Receipt> receipts) {}
+
+    /** Deleting a message again succeeds. So does a handle of an earlier receive, which deletes nothing, except in a FIFO queue. */
+    public Results delete(Queue queue, List<String> handles) {
+        return callPartitions(
+                queue,
+                handles,
+                entries -> new ClaimCall.Delete(List.copyOf(entries.values())),
+                outcome -> outcome != Outcome.STALE || !queue.entry().fifo());
+    }
+
+    /** @param leaseMillis from now on, up to {@link GroupOptions#QUEUE_LEASE_MAX_MILLIS} */
+    public record VisibilityChange(String handle, long leaseMillis) {}
+
+    public Results changeVisibility(Queue queue, int userId, List<VisibilityChange> changes) {
+        return callPartitions(
+                queue,
+                changes.stream().map(VisibilityChange::handle).toList(),
+                entries -> new ClaimCall.ChangeVisibility(
+                        userId,
+                        entries.entrySet().stream()
+                                .map(entry -> new ClaimCall.ChangeVisibility.Entry(
+                                        entry.getValue(), changes.get(entry.getKey()).leaseMillis))
+                                .toList()),
+                outcome -> outcome == Outcome.DONE);
+    }
+
+    /** @param call gets the handles of one partition, by their index in the request */
+    private Results callPartitions(
+            Queue queue,
+            List<String> handles,
+            Function<SortedMap<Integer, ReceiptHandle>, ClaimCall<HandleResults>> call,
+            Predicate<Outcome> succeeds) {
+        Group group = groupOf(queue);
+        List<@Nullable KeptlogException> errors = new ArrayList<>(Collections.nCopies(handles.size(), null));
+        Map<PartitionSpec, SortedMap<Integer, ReceiptHandle>> byPartition = new LinkedHashMap<>();
+        for (int i = 0; i < handles.size(); i++) {
+            ReceiptHandle handle;
+            try {
+                handle = ReceiptHandle.parse(handles.get(i), group.id());
+            } catch (KeptlogException invalid) {
+                errors.set(i, invalid);
+                continue;
+            }
+            PartitionSpec partition =
+                    claims.findPartition(queue.groupName(), group, handle.partitionId(), handle.incarnation());
+            if (partition == null) {
+                errors.set(i, refusal(Outcome.GONE, succeeds));
+            } else {
+                byPartition
+                        .computeIfAbsent(partition, unused -> new TreeMap<>())
+                        .put(i, handle);
+            }
+        }
+        var receipts = new ArrayList<Receipt>();
+        var deadline = Deadline.in(writeTimeout);
+        byPartition.forEach((partition, entries) -> {
+            try {
+                HandleResults results = router.call(partition, group.entry().id(), call.apply(entries), deadline);
+                Iterator<Outcome> outcomes = results.outcomes().iterator();
+                entries.keySet().forEach(i -> errors.set(i, refusal(outcomes.next(), succeeds)));
+                receipts.add(new Receipt(partition.ref().partitionId(), results.settled()));
+            } catch (KeptlogException e) {
+                // A purge may have replaced the partition since it was looked up.
+                KeptlogException error =
+                        e.code() == ErrorCode.PARTITION_NOT_FOUND ? refusal(Outcome.GONE, succeeds) : e;
+                entries.keySet().forEach(i -> errors.set(i, error));
+            }
+        });
+        return new Results(errors, receipts);
+    }
+
+    private static @Nullable KeptlogException refusal(Outcome outcome, Predicate<Outcome> succeeds) {
+        if (succeeds.test(outcome)) {
+            return null;
+        }
+        return new KeptlogException(
+                ErrorCode.CLAIM_EXPIRED,
+                outcome == Outcome.GONE
+                        ? "The message does not exist any more: it was deleted, purged or moved as a dead letter."
+                        : "The receipt handle has expired: the message was received again, or has become a dead letter.");
+    }
+
+    /** Behind a backlog of 10,000 messages, delayed ones count as visible until the queue gets there. */
+    public QueueCounts counts(Queue queue) {
+        var deadline = Deadline.in(writeTimeout);
+        return queue.topic().specs().stream()
+                .map(partition -> router.call(partition, queue.group().id(), new ClaimCall.CountMessages(), deadline))
+                .reduce(QueueCounts.NONE, QueueCounts::plus);
+    }
+}
