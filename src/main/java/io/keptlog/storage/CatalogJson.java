@@ -103,6 +103,8 @@ public final class CatalogJson {
         @JsonSubTypes.Type(value = CatalogChange.UserDeleted.class, name = "user_deleted"),
         @JsonSubTypes.Type(value = CatalogChange.TokenCreated.class, name = "token_created"),
         @JsonSubTypes.Type(value = CatalogChange.TokenDeleted.class, name = "token_deleted"),
+        @JsonSubTypes.Type(value = CatalogChange.AccessKeyCreated.class, name = "access_key_created"),
+        @JsonSubTypes.Type(value = CatalogChange.AccessKeyDeleted.class, name = "access_key_deleted"),
         @JsonSubTypes.Type(value = CatalogChange.SessionRevoked.class, name = "session_revoked"),
         @JsonSubTypes.Type(value = CatalogChange.RemovalsDone.class, name = "removals_done")
     })
@@ -121,6 +123,7 @@ public final class CatalogJson {
                 .addMixIn(CatalogChange.class, CatalogTypes.class)
                 .addMixIn(TopicEntry.class, StoredTopic.Converted.class)
                 .addMixIn(TopicEntry.PartitionEntry.class, StoredPartition.Converted.class)
+                .addMixIn(UserEntry.class, StoredUser.Converted.class)
                 .addMixIn(GroupEntry.class, StoredGroup.Converted.class)
                 .build();
 

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.catalog.AccessKeyEntry;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.CatalogState.Tombstone;
@@ -97,6 +98,9 @@ class CatalogJsonTest {
                 new CatalogChange.PermissionsChanged(1, SOME),
                 new CatalogChange.TokenCreated(1, new TokenEntry("t2", "cd", 1, 2)),
                 new CatalogChange.TokenDeleted(1, "t2"),
+                new CatalogChange.AccessKeyCreated(1, new AccessKeyEntry("web", "KPAK1", 0, "AB", null, 1, -1)),
+                new CatalogChange.AccessKeyCreated(1, new AccessKeyEntry("job", "KPAK2", 0, "CD", "ef", 1, 2)),
+                new CatalogChange.AccessKeyDeleted(1, "web"),
                 new CatalogChange.SessionRevoked("jwt", 99),
                 new CatalogChange.RemovalsDone(List.of(new Tombstone(new PartitionRef(0, 0, 2), 5))),
                 new CatalogChange.InboxDeleted(0, 0, "hook"),

@@ -85,6 +85,10 @@ public sealed interface CatalogChange {
 
     record TokenDeleted(int userId, String name) implements CatalogChange {}
 
+    record AccessKeyCreated(int userId, AccessKeyEntry key) implements CatalogChange {}
+
+    record AccessKeyDeleted(int userId, String name) implements CatalogChange {}
+
     /** Logs a JWT out. The catalog remembers it until it would have expired. */
     record SessionRevoked(String jwtId, long expirySeconds) implements CatalogChange {}
 

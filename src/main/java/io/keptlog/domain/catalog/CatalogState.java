@@ -176,6 +176,8 @@ public final class CatalogState {
             case CatalogChange.UserDeleted c -> delete(user(c.userId()));
             case CatalogChange.TokenCreated c -> put(user(c.userId()).with(c.token()));
             case CatalogChange.TokenDeleted c -> put(user(c.userId()).withoutToken(c.name()));
+            case CatalogChange.AccessKeyCreated c -> put(user(c.userId()).with(c.key(), streams.keySet()));
+            case CatalogChange.AccessKeyDeleted c -> put(user(c.userId()).withoutAccessKey(c.name()));
             case CatalogChange.SessionRevoked c -> {
                 var revoked = new HashMap<>(revokedSessions);
                 revoked.put(c.jwtId(), c.expirySeconds());

@@ -175,6 +175,9 @@ public record TopicEntry(
         /** Followed by the name of a compression other than none. */
         public static final String STORED_COMPRESSION = "stored_compression=";
 
+        /** SQS's CreateQueue has made the topic, so it is deleted with its last queue. */
+        public static final String MADE_FOR_QUEUE = "made_for=queue";
+
         /** The options of a topic for which a client set none. */
         public static final TopicOptions DEFAULT = new TopicOptions(
                 Compression.NONE,
@@ -194,6 +197,26 @@ public record TopicEntry(
 
         public boolean hasFixedPartitions() {
             return explicit.contains(FIXED_PARTITIONS);
+        }
+
+        public boolean isMadeForQueue() {
+            return explicit.contains(MADE_FOR_QUEUE);
+        }
+
+        public TopicOptions madeForQueue() {
+            var marked = new TreeSet<>(explicit);
+            marked.add(MADE_FOR_QUEUE);
+            return new TopicOptions(
+                    compression,
+                    messageExpiryMicros,
+                    maxTopicSizeBytes,
+                    segmentSizeBytes,
+                    durability,
+                    consumerOffsetDurability,
+                    messagesRequiredToSave,
+                    sizeRequiredToSaveBytes,
+                    preallocateSegments,
+                    marked);
         }
 
         public StoredCompression storedCompression() {

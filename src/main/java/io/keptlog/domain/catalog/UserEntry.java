@@ -2,6 +2,7 @@
 package io.keptlog.domain.catalog;
 
 import java.util.Collections;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.UUID;
@@ -23,11 +24,37 @@ public record UserEntry(
         int generation,
         @Nullable String keptSession,
         @Nullable Permissions permissions,
-        SortedMap<String, TokenEntry> tokens) {
+        SortedMap<String, TokenEntry> tokens,
+        SortedMap<String, AccessKeyEntry> accessKeys) {
     public static final int ROOT_ID = 0;
 
     public UserEntry {
         tokens = Collections.unmodifiableSortedMap(new TreeMap<>(tokens));
+        accessKeys = Collections.unmodifiableSortedMap(new TreeMap<>(accessKeys));
+    }
+
+    /** A user without access keys. */
+    public UserEntry(
+            int id,
+            long createdAtMicros,
+            String username,
+            String passwordHash,
+            boolean active,
+            int generation,
+            @Nullable String keptSession,
+            @Nullable Permissions permissions,
+            SortedMap<String, TokenEntry> tokens) {
+        this(
+                id,
+                createdAtMicros,
+                username,
+                passwordHash,
+                active,
+                generation,
+                keptSession,
+                permissions,
+                tokens,
+                new TreeMap<>());
     }
 
     public boolean isRoot() {
@@ -74,24 +101,52 @@ public record UserEntry(
                 same ? generation : generation + 1,
                 same ? keptSession : null,
                 permissions,
-                tokens);
+                tokens,
+                accessKeys);
     }
 
     UserEntry withPassword(String newHash, @Nullable String newKeptSession) {
         return new UserEntry(
-                id, createdAtMicros, username, newHash, active, generation + 1, newKeptSession, permissions, tokens);
+                id,
+                createdAtMicros,
+                username,
+                newHash,
+                active,
+                generation + 1,
+                newKeptSession,
+                permissions,
+                tokens,
+                accessKeys);
     }
 
     UserEntry with(@Nullable Permissions newPermissions) {
         return new UserEntry(
-                id, createdAtMicros, username, passwordHash, active, generation, keptSession, newPermissions, tokens);
+                id,
+                createdAtMicros,
+                username,
+                passwordHash,
+                active,
+                generation,
+                keptSession,
+                newPermissions,
+                tokens,
+                accessKeys);
     }
 
     UserEntry with(TokenEntry token) {
         var next = new TreeMap<>(tokens);
         next.put(token.name(), token);
         return new UserEntry(
-                id, createdAtMicros, username, passwordHash, active, generation, keptSession, permissions, next);
+                id,
+                createdAtMicros,
+                username,
+                passwordHash,
+                active,
+                generation,
+                keptSession,
+                permissions,
+                next,
+                accessKeys);
     }
 
     UserEntry withoutToken(String name) {
@@ -100,7 +155,46 @@ public record UserEntry(
             throw new IllegalStateException("user " + id + " has no such token");
         }
         return new UserEntry(
-                id, createdAtMicros, username, passwordHash, active, generation, keptSession, permissions, next);
+                id,
+                createdAtMicros,
+                username,
+                passwordHash,
+                active,
+                generation,
+                keptSession,
+                permissions,
+                next,
+                accessKeys);
+    }
+
+    /** Also forgets the keys of streams that no longer exist. */
+    UserEntry with(AccessKeyEntry key, Set<Integer> streamIds) {
+        var next = new TreeMap<>(accessKeys);
+        next.values().removeIf(other -> !streamIds.contains(other.streamId()));
+        next.put(key.name(), key);
+        return withAccessKeys(next);
+    }
+
+    UserEntry withoutAccessKey(String name) {
+        var next = new TreeMap<>(accessKeys);
+        if (next.remove(name) == null) {
+            throw new IllegalStateException("user " + id + " has no such access key");
+        }
+        return withAccessKeys(next);
+    }
+
+    private UserEntry withAccessKeys(SortedMap<String, AccessKeyEntry> keys) {
+        return new UserEntry(
+                id,
+                createdAtMicros,
+                username,
+                passwordHash,
+                active,
+                generation,
+                keptSession,
+                permissions,
+                tokens,
+                keys);
     }
 
     @Override

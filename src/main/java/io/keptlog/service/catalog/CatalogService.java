@@ -38,6 +38,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -155,9 +157,23 @@ public final class CatalogService {
     }
 
     public TopicView createTopic(Identifier stream, String name, long partitionsCount, TopicSettings settings) {
+        return createTopic(stream, name, partitionsCount, settings, options -> options);
+    }
+
+    /** A topic with one partition that is {@link TopicOptions#MADE_FOR_QUEUE}. */
+    public TopicView createTopicForQueue(Identifier stream, String name, TopicSettings settings) {
+        return createTopic(stream, name, 1, settings, TopicOptions::madeForQueue);
+    }
+
+    private TopicView createTopic(
+            Identifier stream,
+            String name,
+            long partitionsCount,
+            TopicSettings settings,
+            UnaryOperator<TopicOptions> mark) {
         CatalogLookup.requireName(name, ErrorCode.INVALID_TOPIC_NAME);
         requirePartitionsCount(partitionsCount, 0);
-        TopicOptions options = TopicOption.forCreation(settings, (int) partitionsCount);
+        TopicOptions options = mark.apply(TopicOption.forCreation(settings, (int) partitionsCount));
         requireReadableByAll(options);
         CatalogChange.TopicCreated created = creator.create((state, incarnations) -> {
             StreamEntry parent = CatalogLookup.stream(state, stream, Missing.SPECIFIC);
@@ -218,8 +234,16 @@ public final class CatalogService {
     }
 
     public void deleteTopic(Identifier stream, Identifier topic) {
+        deleteTopicIf(stream, topic, entry -> true);
+    }
+
+    /** @throws KeptlogException PRECONDITION_FAILED: the topic does not meet the condition at the moment of the change */
+    public void deleteTopicIf(Identifier stream, Identifier topic, Predicate<TopicEntry> condition) {
         catalog.change(state -> {
             TopicEntry entry = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
+            if (!condition.test(entry)) {
+                throw new KeptlogException(ErrorCode.PRECONDITION_FAILED, "The topic is still needed.");
+            }
             return new CatalogChange.TopicDeleted(entry.streamId(), entry.id());
         });
         deletions.wake();

@@ -15,6 +15,7 @@ import io.keptlog.service.read.OffsetService;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.function.ToLongFunction;
 
 /** Moves a group in all partitions, which ends its open claims. It is not atomic: after an error some partitions may have moved, and the call can be repeated. */
 public final class GroupReset {
@@ -40,10 +41,20 @@ public final class GroupReset {
         groups.requireMayMove(name, userId);
         long micros = GroupOption.startMicros(to, TO, clock.instant(), ErrorCode.INVALID_FORMAT);
         // No offset can say "before the first message"; there the option decides.
-        GroupView group = groups.startNoLaterThan(name, micros);
+        move(name, groups.startNoLaterThan(name, micros), log -> GroupStart.offset(micros, log));
+    }
+
+    /** Moves the group past every message that is visible now, whatever the clock says. */
+    public void toEnd(GroupName name, int userId) {
+        groups.requireMayMove(name, userId);
+        move(name, groups.get(name.stream(), name.topic(), name.group()), log -> log.status()
+                .visibleEnd());
+    }
+
+    private void move(GroupName name, GroupView group, ToLongFunction<PartitionLog> nextOffset) {
         for (PartitionSpec partition : group.topic().specs()) {
             PartitionLog log = openLogs.require(partition, Deadline.in(timeout), ErrorCode.TRANSIENT_NOT_ACCEPTED);
-            long next = GroupStart.offset(micros, log);
+            long next = nextOffset.applyAsLong(log);
             var place = new OffsetService.Place(
                     name.stream(),
                     name.topic(),

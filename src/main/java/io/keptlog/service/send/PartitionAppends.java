@@ -73,9 +73,11 @@ public final class PartitionAppends {
         withoutKey = add(send(withoutKey, own, batch), batch).route();
     }
 
-    public void append(int partition, MessageBatch batch) {
+    public Pending append(int partition, MessageBatch batch) {
         Written before = written.get(partition);
-        add(send(before == null ? null : before.last.route(), new Partitioning.PartitionId(partition), batch), batch);
+        return add(
+                send(before == null ? null : before.last.route(), new Partitioning.PartitionId(partition), batch),
+                batch);
     }
 
     /** The request's own partition. */
@@ -87,26 +89,25 @@ public final class PartitionAppends {
     }
 
     /** Appends a batch with an idempotency key, unless it is stored where it would have gone before partitions were added. */
-    void appendOnce(TopicEntry topic, Partitioning partitioning, MessageBatch batch, long nowMicros) {
+    public Pending appendOnce(TopicEntry topic, Partitioning partitioning, MessageBatch batch, long nowMicros) {
 
         if (!(partitioning instanceof Partitioning.MessagesKey routing)
                 || topic.partitions().isEmpty()) {
-            add(send(null, partitioning, batch), batch);
-            return;
+            return add(send(null, partitioning, batch), batch);
         }
         int hash = ConsumerKey.hash(routing.key());
         int present = Integer.remainderUnsigned(hash, topic.partitions().size());
         for (int earlier : earlierPartitions(topic, hash, present, nowMicros)) {
             try {
-                add(send(null, new Partitioning.PartitionId(earlier), batch.at(IdempotencyKey.ONLY_LOOK)), batch);
-                return;
+                return add(
+                        send(null, new Partitioning.PartitionId(earlier), batch.at(IdempotencyKey.ONLY_LOOK)), batch);
             } catch (KeptlogException e) {
                 if (e.code() != ErrorCode.OFFSET_MISMATCH) {
                     throw e;
                 }
             }
         }
-        append(present, batch);
+        return append(present, batch);
     }
 
     /** Where a hash led while the topic had fewer partitions, within its window. Partitions that were added together have the same time. */

@@ -124,7 +124,7 @@ public final class TokenService {
     }
 
     /** The expiry of the token that authenticated the request; −1 = never. */
-    private static long latestExpiry(UserEntry user, @Nullable String usedToken) {
+    static long latestExpiry(UserEntry user, @Nullable String usedToken) {
         if (usedToken == null) {
             return -1;
         }
