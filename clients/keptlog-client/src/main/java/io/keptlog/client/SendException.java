@@ -28,7 +28,8 @@ public final class SendException extends KeptlogException {
         this.outcome = outcome;
     }
 
-    static SendException notStored(String code, String reason) {
+    /** For a library that gives up on a message before a producer has it. */
+    public static SendException notStored(String code, String reason) {
         return new SendException(Outcome.NOT_STORED, new KeptlogException(code, 0, reason, null));
     }
 

@@ -3,6 +3,7 @@ package io.keptlog.spring;
 
 import java.util.Collections;
 import java.util.IdentityHashMap;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
@@ -10,25 +11,28 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Supplier;
+import java.util.function.Function;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** Defers an action until this thread's transaction has committed. The class needs spring-tx, which is optional. */
+/** Defers a send until this thread's transaction has committed, and gives it the slot that it had before the commit. The class needs spring-tx, which is optional. */
 final class AfterCommit<T> implements TransactionSynchronization {
     private static final Log LOG = LogFactory.getLog(AfterCommit.class);
 
-    private final Supplier<CompletableFuture<T>> action;
+    private final SendOrder order;
+    private final Function<SendOrder.Slot, CompletableFuture<T>> action;
     private final CompletableFuture<T> result = new Result<>();
     /** A rollback to any other savepoint undoes the work that asked for the action. */
     private final Set<Object> laterSavepoints = Collections.newSetFromMap(new IdentityHashMap<>(1));
 
     private volatile @Nullable Thread transactionThread = Thread.currentThread();
+    private volatile SendOrder.@Nullable Slot reserved;
 
-    private AfterCommit(Supplier<CompletableFuture<T>> action) {
+    private AfterCommit(SendOrder order, Function<SendOrder.Slot, CompletableFuture<T>> action) {
+        this.order = order;
         this.action = action;
     }
 
@@ -36,6 +40,11 @@ final class AfterCommit<T> implements TransactionSynchronization {
     static boolean isInTransaction() {
         return TransactionSynchronizationManager.isActualTransactionActive()
                 && TransactionSynchronizationManager.isSynchronizationActive();
+    }
+
+    /** Also true after the end of the transaction, while its callbacks run. */
+    static boolean holdsConnection() {
+        return TransactionSynchronizationManager.isActualTransactionActive();
     }
 
     static boolean mayWrite() {
@@ -47,10 +56,24 @@ final class AfterCommit<T> implements TransactionSynchronization {
     }
 
     /** The result is cancelled by a rollback. Cancelling it before the commit drops the action. */
-    static <T> CompletableFuture<T> run(Supplier<CompletableFuture<T>> action) {
-        var deferred = new AfterCommit<>(action);
+    static <T> CompletableFuture<T> run(SendOrder order, Function<SendOrder.Slot, CompletableFuture<T>> action) {
+        var deferred = new AfterCommit<>(order, action);
         TransactionSynchronizationManager.registerSynchronization(deferred);
         return deferred.result;
+    }
+
+    /** The application's own callbacks may be slow, or wait for a later message. */
+    @Override
+    public int getOrder() {
+        return HIGHEST_PRECEDENCE;
+    }
+
+    /** The last callback before the commit. */
+    @Override
+    public void beforeCompletion() {
+        if (!result.isDone()) {
+            reserved = order.reserve();
+        }
     }
 
     @Override
@@ -69,23 +92,24 @@ final class AfterCommit<T> implements TransactionSynchronization {
     @Override
     public void afterCompletion(int status) {
         transactionThread = null;
-        if (result.isDone()) {
+        SendOrder.Slot slot = Objects.requireNonNullElseGet(reserved, order::reserve);
+        if (status == STATUS_COMMITTED && !result.isDone()) {
+            start(slot);
             return;
         }
+        slot.cancel();
         if (status == STATUS_ROLLED_BACK) {
             result.completeExceptionally(new CancellationException("The transaction was rolled back."));
-        } else if (status == STATUS_COMMITTED) {
-            start();
-        } else {
+        } else if (!result.isDone()) {
             String problem = "A message was not sent, because nobody knows whether its transaction has committed.";
             LOG.error(problem + " transaction=" + transactionName());
             result.completeExceptionally(new IllegalStateException(problem));
         }
     }
 
-    private void start() {
+    private void start(SendOrder.Slot slot) {
         try {
-            var unused = action.get().whenComplete((value, failure) -> {
+            var unused = action.apply(slot).whenComplete((value, failure) -> {
                 if (failure == null) {
                     result.complete(value);
                 } else {
@@ -99,6 +123,8 @@ final class AfterCommit<T> implements TransactionSynchronization {
             result.completeExceptionally(e);
             // Spring logs it.
             throw e;
+        } finally {
+            slot.cancel();
         }
     }
 

@@ -2,6 +2,7 @@
 package io.keptlog.spring;
 
 import io.keptlog.client.KeptlogClient;
+import io.keptlog.client.Producer;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Locale;
@@ -16,8 +17,9 @@ import org.springframework.boot.ssl.pem.PemSslStore;
 import org.springframework.boot.ssl.pem.PemSslStoreBundle;
 import org.springframework.core.env.Environment;
 import org.springframework.util.Assert;
+import org.springframework.util.unit.DataSize;
 
-/** Makes the client from its properties. The variables mean the same as for the command line. */
+/** Makes the client and its producers from their properties. The variables mean the same as for the command line. */
 final class ClientFactory {
     private ClientFactory() {}
 
@@ -46,6 +48,22 @@ final class ClientFactory {
                                 "Keptlog needs a password or a token. Set keptlog.client.password or keptlog.client.token"
                                         + " (KEPTLOG_CLIENT_PASSWORD, KEPTLOG_CLIENT_TOKEN). A test can start its own server with @EmbeddedKeptlog."));
         return client.password(username, password).build();
+    }
+
+    static Producer.Builder newProducer(KeptlogClient client, KeptlogClientProperties.Producer settings) {
+        return client.newProducer()
+                .bufferBytes(bytes(settings.bufferSize(), "buffer-size"))
+                .batchBytes(bytes(settings.batchSize(), "batch-size"))
+                .maxBlock(settings.maxBlock())
+                .deliveryTimeout(settings.deliveryTimeout())
+                .durability(settings.durability());
+    }
+
+    private static int bytes(DataSize size, String name) {
+        Assert.state(
+                size.toBytes() > 0 && size.toBytes() <= Integer.MAX_VALUE,
+                "keptlog.client.producer." + name + " must be positive and below 2GB.");
+        return (int) size.toBytes();
     }
 
     /** A value that comes from a file often has a byte order mark or a line end. An empty one is not set. */

@@ -4,10 +4,13 @@ package io.keptlog.spring;
 import io.keptlog.client.KeptlogClient;
 import io.keptlog.client.Producer;
 import io.micrometer.observation.ObservationRegistry;
+import java.util.List;
+import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.AutoConfigurationPackages;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBooleanProperty;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
@@ -19,8 +22,6 @@ import org.springframework.boot.thread.Threading;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.env.Environment;
-import org.springframework.util.Assert;
-import org.springframework.util.unit.DataSize;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Configures Keptlog from the properties {@code keptlog.client.*}. A {@link KeptlogClient} bean of the application replaces the one made here. */
@@ -40,8 +41,13 @@ public final class KeptlogAutoConfiguration {
     }
 
     @Bean
-    PayloadConverter keptlogPayloadConverter(ObjectProvider<JsonMapper> mapper) {
-        return new PayloadConverter(mapper.getIfUnique(JsonMapper::shared));
+    KnownTypes keptlogKnownTypes(BeanFactory beans) {
+        return new KnownTypes(AutoConfigurationPackages.has(beans) ? AutoConfigurationPackages.get(beans) : List.of());
+    }
+
+    @Bean
+    PayloadConverter keptlogPayloadConverter(ObjectProvider<JsonMapper> mapper, KnownTypes knownTypes) {
+        return new PayloadConverter(mapper.getIfUnique(JsonMapper::shared), knownTypes);
     }
 
     @Bean
@@ -51,22 +57,13 @@ public final class KeptlogAutoConfiguration {
 
     @Bean(destroyMethod = "shutDown")
     KeptlogTemplate keptlogTemplate(KeptlogClient client, PayloadConverter converter, Observations observations) {
-        KeptlogClientProperties.Producer settings = properties.producer();
-        Producer producer = client.newProducer()
-                .bufferBytes(bytes(settings.bufferSize(), "buffer-size"))
-                .batchBytes(bytes(settings.batchSize(), "batch-size"))
-                .maxBlock(settings.maxBlock())
-                .deliveryTimeout(settings.deliveryTimeout())
-                .durability(settings.durability())
-                .build();
-        return new KeptlogTemplate(producer, converter, observations, properties.shutdownTimeout());
-    }
-
-    private static int bytes(DataSize size, String name) {
-        Assert.state(
-                size.toBytes() > 0 && size.toBytes() <= Integer.MAX_VALUE,
-                "keptlog.client.producer." + name + " must be positive and below 2GB.");
-        return (int) size.toBytes();
+        Producer producer =
+                ClientFactory.newProducer(client, properties.producer()).build();
+        return new KeptlogTemplate(
+                new DeferredSends(producer, properties.producer()),
+                converter,
+                observations,
+                properties.shutdownTimeout());
     }
 
     /** Runs after all beans exist, so that a class which uses the template can also declare topics. Listeners start later. */
@@ -84,9 +81,10 @@ public final class KeptlogAutoConfiguration {
             KeptlogClient client,
             PayloadConverter converter,
             Observations observations,
+            KnownTypes knownTypes,
             Environment environment) {
-        var containers =
-                new ContainerFactory(client, observations, properties, Threading.VIRTUAL.isActive(environment));
+        var containers = new ContainerFactory(
+                client, observations, properties, knownTypes, Threading.VIRTUAL.isActive(environment));
         return new ListenerRegistry(
                 beans, converter, containers, properties.listener().autoStartup());
     }

@@ -12,8 +12,10 @@ import org.springframework.aot.hint.annotation.Reflective;
  * Calls a method of a bean for each event of a topic. All instances of the application share the work; events with the same key are handled in order.
  *
  * <p>The method takes the payload (the application's own type from JSON, a {@code String} or a {@code byte[]}), an {@link io.keptlog.client.Event},
- * or both. Returning acknowledges the event; if the method returns a future, its completion does. Throwing retries the event after the group's
- * back-off, except for a {@link io.keptlog.client.RejectException} and a payload that cannot be converted, which make it a dead letter at once. An
+ * or both, and any parameters with Spring's {@code @Header} or {@code @Headers}. A payload with {@code @Valid} is validated first.
+ *
+ * <p>Returning acknowledges the event; if the method returns a future, its completion does. Throwing retries the event after the group's
+ * back-off, except for a {@link io.keptlog.client.RejectException} and an event that cannot be converted or is not valid, which make it a dead letter at once. An
  * event may come again after a crash, so the method should be safe to repeat.
  *
  * <p>If the methods of one group take different types, each event goes to the method for its {@link #type}. They then share their threads, and a
@@ -43,7 +45,8 @@ public @interface KeptlogListener {
 
     /**
      * The names of the types that this method takes, as in the header {@code ce-type} or {@code keptlog-type}. The default is the name that
-     * {@link KeptlogTemplate} gives to the payload's class; but the only method of a group takes every event unless it names types.
+     * {@link KeptlogTemplate} gives to the payload's class; the only method of a group also takes names that the application
+     * does not know, unless {@code keptlog.client.listener.strict-types} is set.
      */
     String[] type() default {};
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.spring;
 
+import io.keptlog.client.KeptlogClient;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aot.hint.MemberCategory;
 import org.springframework.aot.hint.RuntimeHints;
@@ -54,13 +55,21 @@ final class KeptlogModulithAutoConfiguration {
     ModulithExternalizer keptlogModulithExternalizer(
             ApplicationContext context,
             EventExternalizationConfiguration configuration,
-            KeptlogTemplate template,
+            KeptlogClient client,
+            PayloadConverter converter,
             Observations observations,
             @Nullable EventPublicationRegistry registry,
             PublicationIds ids,
             KeptlogClientProperties properties) {
         return new ModulithExternalizer(
-                context, configuration, template, observations, registry, ids, properties.shutdownTimeout());
+                context,
+                configuration,
+                converter,
+                ClientFactory.newProducer(client, properties.producer()),
+                observations,
+                registry,
+                ids,
+                properties.shutdownTimeout());
     }
 
     static final class Hints implements RuntimeHintsRegistrar {

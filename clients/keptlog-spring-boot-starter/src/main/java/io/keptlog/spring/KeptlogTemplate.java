@@ -7,7 +7,7 @@ import io.keptlog.client.Receipt;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Supplier;
+import java.util.function.Function;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
@@ -26,14 +26,14 @@ public class KeptlogTemplate {
             KeptlogTemplate.class.getClassLoader());
 
     private final AtomicBoolean hasWarned = new AtomicBoolean();
-    private final Producer producer;
+    private final DeferredSends sends;
     private final PayloadConverter converter;
     private final Observations observations;
     private final Duration shutdownTimeout;
 
     KeptlogTemplate(
-            Producer producer, PayloadConverter converter, Observations observations, Duration shutdownTimeout) {
-        this.producer = producer;
+            DeferredSends sends, PayloadConverter converter, Observations observations, Duration shutdownTimeout) {
+        this.sends = sends;
         this.converter = converter;
         this.observations = observations;
         this.shutdownTimeout = shutdownTimeout;
@@ -52,11 +52,7 @@ public class KeptlogTemplate {
                             + " Use sendAfterCommit, or Spring Modulith's @Externalized. This is logged once: topic="
                             + stream + "/" + topic + " transaction=" + AfterCommit.transactionName());
         }
-        return sendNow(stream, topic, toMessage(payload));
-    }
-
-    CompletableFuture<Receipt> sendNow(String stream, String topic, Message message) {
-        return observations.send(stream, topic, message, traced -> producer.send(stream, topic, traced));
+        return observations.send(stream, topic, toMessage(payload), traced -> sends.sendNow(stream, topic, traced));
     }
 
     /** Sends a payload with a key. Messages with the same key are stored and handled in the order in which they were sent. */
@@ -68,19 +64,28 @@ public class KeptlogTemplate {
      * Sends a payload when this thread's transaction has committed, or at once if there is none. The payload is converted now. If the application
      * dies between the commit and the receipt, the message is lost; Spring Modulith's {@code @Externalized} closes that gap.
      *
+     * <p>The transaction never waits for the server. Once the messages that wait for it have filled the buffer, further ones fail at once.
+     *
      * @return the receipt, or a {@link io.keptlog.client.SendException}, which is also logged. A rollback cancels the future. Waiting for it inside
      *     the transaction would never end, so that throws an {@link IllegalStateException}
      * @throws tools.jackson.core.JacksonException if the payload cannot be written as JSON
      */
     public CompletableFuture<Receipt> sendAfterCommit(String stream, String topic, Object payload) {
         Message message = toMessage(payload);
-        Supplier<CompletableFuture<Receipt>> send =
-                () -> sendNow(stream, topic, message).whenComplete((receipt, failure) -> {
+        if (!HAS_TRANSACTIONS || !AfterCommit.holdsConnection()) {
+            sends.awaitRoom();
+        }
+        boolean hadRoom = sends.hasRoom();
+        Function<SendOrder.Slot, CompletableFuture<Receipt>> send = slot -> observations
+                .send(stream, topic, message, traced -> sends.sendLater(slot, hadRoom, stream, topic, traced))
+                .whenComplete((receipt, failure) -> {
                     if (failure != null) {
                         LOG.error("A send has failed after its commit: topic=" + stream + "/" + topic, failure);
                     }
                 });
-        return isInTransaction() ? AfterCommit.run(send) : send.get();
+        return isInTransaction()
+                ? AfterCommit.run(sends.order(), send)
+                : sends.order().withSlot(send);
     }
 
     /** The same as {@link #sendAfterCommit(String, String, Object)}, with a key. The messages of a transaction leave in the order of the calls. */
@@ -99,7 +104,7 @@ public class KeptlogTemplate {
         return converter.toMessage(payload);
     }
 
-    void shutDown() {
-        producer.close(shutdownTimeout);
+    void shutDown() throws InterruptedException {
+        sends.close(shutdownTimeout);
     }
 }

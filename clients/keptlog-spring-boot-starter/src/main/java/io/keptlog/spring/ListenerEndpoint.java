@@ -31,12 +31,8 @@ record ListenerEndpoint(
     /** The listener's bean, behind its proxy. */
     record Bean(String name, Object instance, Class<?> type) {}
 
-    static ListenerEndpoint of(
-            Bean bean,
-            Method method,
-            KeptlogListener listener,
-            UnaryOperator<String> resolver,
-            PayloadConverter converter) {
+    static ListenerEndpoint of(Bean bean, Method method, KeptlogListener listener, ListenerSupport support) {
+        UnaryOperator<String> resolver = support.resolver();
         String name = bean.type().getSimpleName() + "." + method.getName();
         try {
             String group = resolver.apply(listener.group());
@@ -65,7 +61,7 @@ record ListenerEndpoint(
                     text(resolver.apply(listener.maxMessages())).map(value -> number("maxMessages", value)),
                     text(resolver.apply(listener.lease())).map(value -> duration("lease", value)),
                     text(resolver.apply(listener.start())).map(ListenerEndpoint::start),
-                    new ListenerMethod(bean.instance(), bean.type(), method, isBatch, converter));
+                    new ListenerMethod(bean.instance(), bean.type(), method, isBatch, support));
             Assert.state(
                     !endpoint.isBroadcast()
                             || (!isBatch

@@ -2,43 +2,47 @@
 package io.keptlog.spring;
 
 import io.keptlog.client.Event;
-import io.keptlog.client.RejectException;
+import java.lang.annotation.Annotation;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
-import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
 import java.util.ArrayList;
-import java.util.Collection;
-import java.util.Collections;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aop.support.AopUtils;
-import org.springframework.core.GenericTypeResolver;
 import org.springframework.core.MethodParameter;
 import org.springframework.core.ResolvableType;
 import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.core.annotation.AnnotatedMethod;
+import org.springframework.messaging.handler.annotation.SendTo;
 import org.springframework.scheduling.annotation.Async;
 import org.springframework.util.Assert;
+import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
+import org.springframework.validation.annotation.Validated;
 
 /** Calls one listener method through its bean's proxy, so that a transaction commits before the event is acknowledged. */
 final class ListenerMethod {
+    static final String NO_VALIDATOR =
+            "It asks for validation, so the application needs spring-boot-starter-validation.";
+    private static final boolean HAS_VALIDATION =
+            ClassUtils.isPresent("jakarta.validation.Validator", ListenerMethod.class.getClassLoader());
+
     private final Object bean;
     private final Method invocable;
-    private final PayloadConverter converter;
-    /** For each parameter, whether it takes events and not payloads. */
-    private final List<Boolean> takesEvents = new ArrayList<>();
-
+    private final List<ListenerParameter> parameters;
+    private final @Nullable ParameterValidator validator;
     private final boolean isBatch;
-    private Type payloadType = Event.class;
-    private boolean mayBeNull;
+    private final Type payloadType;
 
     /** Refuses a method whose work could still be under way when its event is acknowledged. */
-    ListenerMethod(Object bean, Class<?> type, Method method, boolean isBatch, PayloadConverter converter) {
+    ListenerMethod(Object bean, Class<?> type, Method method, boolean isBatch, ListenerSupport support) {
         Class<?> result = method.getReturnType();
         boolean isFuture = Future.class.isAssignableFrom(result) || CompletionStage.class.isAssignableFrom(result);
         Assert.state(
@@ -49,44 +53,38 @@ final class ListenerMethod {
                         || !(AnnotatedElementUtils.hasAnnotation(method, Async.class)
                                 || AnnotatedElementUtils.hasAnnotation(type, Async.class)),
                 "An @Async method must return a future, or its event would be acknowledged before the work is done. Use concurrency instead.");
+        for (Annotation annotation : method.getAnnotations()) {
+            // A method may well be called in other ways too.
+            if (annotation instanceof SendTo
+                    || annotation.annotationType().getSimpleName().equals("RetryableTopic")) {
+                ListenerParameter.requireHonoured(annotation.annotationType());
+            }
+        }
 
         this.bean = bean;
-        this.converter = converter;
         this.isBatch = isBatch;
         invocable = AopUtils.selectInvocableMethod(method, bean.getClass());
         ReflectionUtils.makeAccessible(invocable);
-        for (int i = 0; i < method.getParameterCount(); i++) {
-            var parameter = new MethodParameter(method, i);
-            Type wanted = wantedBy(GenericTypeResolver.resolveType(parameter.getGenericParameterType(), type), isBatch);
-            takesEvents.add(wanted.equals(Event.class));
-            if (!wanted.equals(Event.class)) {
-                payloadType = wanted;
-                mayBeNull = !isBatch && parameter.isOptional();
-            }
-        }
+        // These have the annotations of an interface too.
+        MethodParameter[] declared = new AnnotatedMethod(method).getMethodParameters();
+        parameters = Arrays.stream(declared)
+                .map(parameter -> ListenerParameter.of(parameter, type, isBatch, support))
+                .toList();
+        List<Type> payloads = parameters.stream()
+                .map(ListenerParameter::payloadType)
+                .filter(Objects::nonNull)
+                .toList();
         Assert.state(
-                !takesEvents.isEmpty() && Collections.frequency(takesEvents, false) <= 1,
-                "The method must take one payload, an " + Event.class.getName() + ", or both.");
-        if (!payloadType.equals(Event.class)) {
-            converter.requireReadable(payloadType);
-        }
-    }
-
-    /** The type of one payload, or {@code Event}. */
-    private static Type wantedBy(Type parameter, boolean isBatch) {
-        ResolvableType declared = ResolvableType.forType(parameter);
-        ResolvableType element = declared.asCollection().getGeneric();
-        if (!isBatch) {
-            Assert.state(element.toClass() != Event.class, "A list of events needs batch = \"true\".");
-            return parameter;
-        }
+                !parameters.isEmpty() && payloads.size() <= 1,
+                "The method must take one payload, an " + Event.class.getName()
+                        + ", or both. Any other parameter needs @Header or @Headers.");
+        payloadType = payloads.isEmpty() ? Event.class : payloads.get(0);
         Assert.state(
-                Collection.class.isAssignableFrom(declared.toClass())
-                        && declared.toClass().isAssignableFrom(List.class)
-                        && element.resolve() != null,
-                "Each parameter of a batch listener must be a List with its element's type, not "
-                        + parameter.getTypeName() + ".");
-        return element.getType() instanceof ParameterizedType generic ? generic : element.toClass();
+                HAS_VALIDATION || Arrays.stream(declared).noneMatch(one -> one.hasParameterAnnotation(Validated.class)),
+                NO_VALIDATOR);
+        validator = HAS_VALIDATION
+                ? ParameterValidator.of(bean, method, declared, parameters, isBatch, support.beans())
+                : null;
     }
 
     /** {@code Event} if the method takes no payload. */
@@ -94,25 +92,30 @@ final class ListenerMethod {
         return payloadType;
     }
 
-    /** Converts the event's payload, without calling the method. */
-    Argument read(Event event) {
-        Object payload = payloadType.equals(Event.class) ? event : converter.fromEvent(event, payloadType);
-        if (payload == null && !mayBeNull) {
-            throw new RejectException(
-                    "The payload is empty or null, but the listener needs a " + payloadType.getTypeName() + ".");
-        }
-        return new Argument(event, payload);
+    Class<?> payloadClass() {
+        return ResolvableType.forType(payloadType).toClass();
     }
 
-    record Argument(Event event, @Nullable Object payload) {}
+    /** Converts and validates what the method takes from the event, without calling it. */
+    Argument read(Event event) {
+        List<@Nullable Object> values = new ArrayList<>(parameters.size());
+        parameters.forEach(parameter -> values.add(parameter.reader().apply(event)));
+        if (validator != null) {
+            validator.validate(values);
+        }
+        return new Argument(event, values);
+    }
+
+    /** @param values one for each parameter */
+    record Argument(Event event, List<@Nullable Object> values) {}
 
     /** Takes one argument unless the method is a batch listener. The worker interrupts the wait for a future after the handler's timeout. */
     void call(List<Argument> arguments) throws Exception {
-        Object[] values = new Object[takesEvents.size()];
+        Object[] values = new Object[parameters.size()];
         for (int i = 0; i < values.length; i++) {
             List<@Nullable Object> column = new ArrayList<>();
             for (Argument argument : arguments) {
-                column.add(takesEvents.get(i) ? argument.event() : argument.payload());
+                column.add(argument.values().get(i));
             }
             values[i] = isBatch ? column : column.get(0);
         }

@@ -19,10 +19,12 @@ import org.springframework.aop.scope.ScopedProxyUtils;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.config.EmbeddedValueResolver;
+import org.springframework.boot.convert.ApplicationConversionService;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.core.MethodIntrospector;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.core.annotation.AnnotationUtils;
+import org.springframework.core.convert.ConversionService;
 import org.springframework.util.Assert;
 import org.springframework.util.ClassUtils;
 
@@ -63,6 +65,9 @@ final class ListenerRegistry implements KeptlogListenerRegistry, SmartInitializi
 
     private List<ListenerEndpoint> search() {
         List<ListenerEndpoint> found = new ArrayList<>();
+        ConversionService conversions = Objects.requireNonNullElseGet(
+                beans.getConversionService(), ApplicationConversionService::getSharedInstance);
+        var support = new ListenerSupport(converter, conversions, this::resolve, beans);
         for (String name : beans.getBeanNamesForType(Object.class)) {
             if (ScopedProxyUtils.isScopedTarget(name)) {
                 continue;
@@ -73,7 +78,7 @@ final class ListenerRegistry implements KeptlogListenerRegistry, SmartInitializi
                         method -> AnnotatedElementUtils.findMergedAnnotation(method, KeptlogListener.class);
                 MethodIntrospector.selectMethods(type, lookup).forEach((method, listener) -> {
                     var bean = new ListenerEndpoint.Bean(name, beans.getBean(name), ClassUtils.getUserClass(type));
-                    found.add(ListenerEndpoint.of(bean, method, listener, this::resolve, converter));
+                    found.add(ListenerEndpoint.of(bean, method, listener, support));
                 });
             }
         }

@@ -3,6 +3,7 @@ package io.keptlog.spring;
 
 import io.keptlog.client.KeptlogException;
 import io.keptlog.client.Message;
+import io.keptlog.client.Producer;
 import io.keptlog.client.Receipt;
 import java.time.Duration;
 import java.util.Map;
@@ -35,6 +36,9 @@ import org.springframework.util.Assert;
  *
  * <p>One thread sends, without waiting for receipts, so events keep their order; Modulith's {@code @Async} pool would not. Other threads record the
  * results, because the producer's threads must not wait for a database connection.
+ *
+ * <p>It has a producer of its own, which waits out an outage. A publication that gave up would be passed by the later ones of its key, and a backlog
+ * in the template's buffer would block the application's own sends.
  */
 final class ModulithExternalizer {
     private static final Log LOG = LogFactory.getLog(ModulithExternalizer.class);
@@ -43,30 +47,36 @@ final class ModulithExternalizer {
     private static final int UNFINISHED_MAX = 100_000;
 
     private static final int RECORDING_THREADS = 2;
+    private static final Duration OUTAGE_MAX = Duration.ofDays(1);
 
     private final ApplicationContext context;
     private final EventExternalizationConfiguration configuration;
-    private final KeptlogTemplate template;
+    private final PayloadConverter converter;
+    private final Producer producer;
     private final Observations observations;
     private final @Nullable EventPublicationRegistry registry;
     private final PublicationIds ids;
     private final StandardEvaluationContext expressions = new StandardEvaluationContext();
     private final Semaphore room = new Semaphore(UNFINISHED_MAX);
-    private final ExecutorService sending = threads("keptlog-externalizer-", 1);
+    private final SendOrder order = new SendOrder("keptlog-externalizer");
     private final ExecutorService recording = threads("keptlog-publications-", RECORDING_THREADS);
     private final Duration shutdownTimeout;
+    private volatile boolean isStopping;
 
     ModulithExternalizer(
             ApplicationContext context,
             EventExternalizationConfiguration configuration,
-            KeptlogTemplate template,
+            PayloadConverter converter,
+            Producer.Builder producer,
             Observations observations,
             @Nullable EventPublicationRegistry registry,
             PublicationIds ids,
             Duration shutdownTimeout) {
         this.context = context;
         this.configuration = configuration;
-        this.template = template;
+        this.converter = converter;
+        this.producer =
+                producer.maxBlock(OUTAGE_MAX).deliveryTimeout(OUTAGE_MAX).build();
         this.observations = observations;
         this.registry = registry;
         this.ids = ids;
@@ -88,14 +98,20 @@ final class ModulithExternalizer {
                 new ThreadPoolExecutor.DiscardPolicy());
     }
 
-    void externalize(Object event) {
-        if (room.tryAcquire()) {
-            sending.execute(observations.continuing(() -> start(event)));
+    SendOrder order() {
+        return order;
+    }
+
+    /** Never blocks. The result is complete at once. */
+    CompletableFuture<Void> externalize(SendOrder.Slot slot, Object event) {
+        if (!isStopping && room.tryAcquire()) {
+            slot.fill(observations.continuing(() -> start(event)));
         } else {
             LOG.warn("A publication waits for its resubmission, because " + UNFINISHED_MAX
                     + " others are unfinished or the application stops: type="
                     + event.getClass().getName());
         }
+        return CompletableFuture.allOf();
     }
 
     private void start(Object event) {
@@ -119,7 +135,7 @@ final class ModulithExternalizer {
                 () -> "The target of @Externalized must be stream/topic, such as shop/orders, not " + destination
                         + ".");
 
-        Message message = template.toMessage(payload);
+        Message message = converter.toMessage(payload);
         if (message.keyBytes() == null && target.getKey() != null) {
             message = message.withKey(routing.getKey(payload));
         }
@@ -133,7 +149,8 @@ final class ModulithExternalizer {
             message = message.withId(message.id() == null ? publication.toString() : message.id())
                     .withIdempotencyKey(publication.toString());
         }
-        return template.sendNow(names[0], names[1], message)
+        return observations
+                .send(names[0], names[1], message, traced -> producer.send(names[0], names[1], traced))
                 .thenApply(receipt -> new EventExternalized<>(event, payload, target, receipt));
     }
 
@@ -171,7 +188,7 @@ final class ModulithExternalizer {
         return cause instanceof KeptlogException refusal && refusal.code().equals("idempotency_key_reused");
     }
 
-    /** Runs before the template and the database are closed, because this bean depends on them. */
+    /** Runs before the client and the database are closed, because this bean depends on them. */
     void shutDown() throws InterruptedException {
         try {
             if (!room.tryAcquire(UNFINISHED_MAX, shutdownTimeout.toNanos(), TimeUnit.NANOSECONDS)) {
@@ -179,8 +196,10 @@ final class ModulithExternalizer {
                         + (UNFINISHED_MAX - room.availablePermits()));
             }
         } finally {
-            sending.shutdownNow();
+            isStopping = true;
             recording.shutdownNow();
+            var unused = order.close();
+            producer.close(Duration.ZERO);
         }
     }
 }

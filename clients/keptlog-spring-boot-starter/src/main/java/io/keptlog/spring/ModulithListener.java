@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.spring;
 
-import java.util.concurrent.CompletableFuture;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.context.ApplicationEvent;
 import org.springframework.context.PayloadApplicationEvent;
@@ -44,10 +43,8 @@ final class ModulithListener extends TransactionalApplicationListenerMethodAdapt
             return;
         }
         if (AfterCommit.isInTransaction()) {
-            var unused = AfterCommit.run(() -> {
-                processEvent(event);
-                return CompletableFuture.allOf();
-            });
+            ModulithExternalizer sender = externalizer.getObject();
+            var unused = AfterCommit.run(sender.order(), slot -> sender.externalize(slot, payloadOf(event)));
         } else {
             processEvent(event);
         }
@@ -56,7 +53,8 @@ final class ModulithListener extends TransactionalApplicationListenerMethodAdapt
     /** A resubmission begins here. */
     @Override
     public void processEvent(ApplicationEvent event) {
-        externalizer.getObject().externalize(payloadOf(event));
+        ModulithExternalizer sender = externalizer.getObject();
+        var unused = sender.order().withSlot(slot -> sender.externalize(slot, payloadOf(event)));
     }
 
     private static Object payloadOf(ApplicationEvent event) {

@@ -33,8 +33,10 @@ final class PayloadConverter {
     private static final Log LOG = LogFactory.getLog(PayloadConverter.class);
 
     private final JsonMapper json;
+    private final KnownTypes knownTypes;
 
-    PayloadConverter(JsonMapper json) {
+    PayloadConverter(JsonMapper json, KnownTypes knownTypes) {
+        this.knownTypes = knownTypes;
         this.json = json;
     }
 
@@ -50,9 +52,13 @@ final class PayloadConverter {
             return Message.text(text);
         }
         Message message = Message.of(json.writeValueAsBytes(payload)).withContentType("application/json");
-        return TypeNames.of(payload instanceof Enum<?> constant ? constant.getDeclaringClass() : payload.getClass())
-                .map(name -> message.withHeader(TypeNames.HEADER, name))
-                .orElse(message);
+        Class<?> type = payload instanceof Enum<?> constant ? constant.getDeclaringClass() : payload.getClass();
+        String name = TypeNames.of(type).orElse(null);
+        if (name == null) {
+            return message;
+        }
+        knownTypes.add(name, type);
+        return message.withHeader(TypeNames.HEADER, name);
     }
 
     /** Fails for a type that Jackson could read from no event. The trial's JSON breaks off, so no constructor is called with made-up values. */

@@ -11,7 +11,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
-import org.springframework.core.ResolvableType;
 import org.springframework.util.StringUtils;
 
 /** Chooses the method for an event by the name of its type. A method whose payload has no name, such as a String, takes what is left. */
@@ -21,21 +20,26 @@ final class TypeRouter {
 
     private final Map<String, ListenerEndpoint> byName = new TreeMap<>();
     private final AtomicBoolean hasWarned = new AtomicBoolean();
+    private final KnownTypes known;
     private @Nullable ListenerEndpoint forTheRest;
+    /** A lone method also takes unknown names, because the sender's class may be named differently. */
+    private @Nullable ListenerEndpoint forUnknownNames;
 
-    TypeRouter(List<ListenerEndpoint> listeners) {
+    TypeRouter(List<ListenerEndpoint> listeners, KnownTypes known, boolean isStrict) {
+        this.known = known;
         for (ListenerEndpoint listener : listeners) {
             List<String> names = listener.types().isEmpty()
-                    ? TypeNames.takenBy(ResolvableType.forType(listener.method().payloadType())
-                            .toClass())
+                    ? TypeNames.takenBy(listener.method().payloadClass())
                     : listener.types();
             for (String name : names) {
                 requireNone(byName.put(name, listener), listener, "both take the type " + name);
             }
-            // A lone method's class may be named differently than the sender's.
-            if (names.isEmpty() || (listeners.size() == 1 && listener.types().isEmpty())) {
+            if (names.isEmpty()) {
                 requireNone(forTheRest, listener, "neither payload has the name of a type");
                 forTheRest = listener;
+            } else if (!isStrict && listeners.size() == 1 && listener.types().isEmpty()) {
+                forUnknownNames = listener;
+                known.addThoseAround(listener.method().payloadClass());
             }
         }
     }
@@ -49,14 +53,19 @@ final class TypeRouter {
     }
 
     Optional<ListenerMethod> find(Event event) {
-        for (String name : TypeNames.in(event)) {
+        List<String> names = TypeNames.in(event);
+        for (String name : names) {
             ListenerEndpoint listener = byName.get(name);
             if (listener != null) {
                 return Optional.of(listener.method());
             }
         }
-        if (forTheRest != null && byName.containsValue(forTheRest)) {
-            warnOfOtherType(forTheRest, event);
+        ListenerEndpoint lone = forUnknownNames;
+        if (lone != null
+                && names.stream()
+                        .noneMatch(name -> known.isOtherThan(lone.method().payloadClass(), name))) {
+            warnOfOtherType(lone, event);
+            return Optional.of(lone.method());
         }
         return Optional.ofNullable(forTheRest).map(ListenerEndpoint::method);
     }
@@ -65,7 +74,8 @@ final class TypeRouter {
         String sent = EventHeaders.last(event, TypeNames.HEADER);
         if (sent != null && hasWarned.compareAndSet(false, true)) {
             LOG.warn(
-                    "A listener gets an event of another type, because it takes all events. Set its type to choose. This is logged once: listener="
+                    "A listener gets an event of another type, because it takes all names that the application does not know."
+                            + " Set its type, or keptlog.client.listener.strict-types=true. This is logged once: listener="
                             + listener.id() + " takes=" + byName.keySet() + " type=" + shown(sent));
         }
     }
@@ -80,7 +90,10 @@ final class TypeRouter {
         return (names.isEmpty()
                         ? "No listener takes an event without the header keptlog-type or ce-type."
                         : "No listener takes the type " + shown(names.get(0)) + ".")
-                + " There are listeners for " + String.join(", ", byName.keySet()) + ".";
+                + " There are listeners for " + String.join(", ", byName.keySet()) + "."
+                + (byName.size() == 1
+                        ? " Add the name to its type, or ignore other types with an empty listener for Event."
+                        : "");
     }
 
     private static String shown(String name) {

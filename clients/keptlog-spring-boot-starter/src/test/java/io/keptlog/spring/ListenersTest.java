@@ -10,15 +10,10 @@ import io.keptlog.client.BatchFailedException;
 import io.keptlog.client.Event;
 import io.keptlog.client.Message;
 import io.keptlog.client.RejectException;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.LinkedBlockingQueue;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.condition.EnabledForJreRange;
 import org.junit.jupiter.api.condition.JRE;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -29,46 +24,13 @@ import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 
 /** Types, batches, broadcasts and pauses. Each test has its own topic and application. */
-class ListenersTest extends WithServer {
-    private final BlockingQueue<Object> seen = new LinkedBlockingQueue<>();
-    private String topic = "";
-
+class ListenersTest extends WithTopic {
     record Placed(int order) {}
 
     @JsonTypeName("order.cancelled")
     record Cancelled(int order) {}
 
     record Refunded(int order) {}
-
-    @BeforeEach
-    void createTopics(TestInfo test) {
-        topic = test.getTestMethod().orElseThrow().getName();
-        client.admin().createTopic("shop", topic, 1, Map.of());
-        client.admin().createTopic("shop", topic + "-dead", 1, Map.of());
-    }
-
-    private void createGroup(Map<String, String> options) {
-        Map<String, String> all = new HashMap<>(options);
-        all.put("dead_letter_topic", topic + "-dead");
-        client.admin().createGroup("shop", topic, "g", all);
-    }
-
-    private ApplicationContextRunner with(Object listeners) {
-        return application().withPropertyValues("topic=" + topic).withInitializer(context -> context.getBeanFactory()
-                .registerSingleton("listeners", listeners));
-    }
-
-    private void send(Object... payloads) {
-        for (Object payload : payloads) {
-            template.send("shop", topic, "key", payload).join();
-        }
-    }
-
-    private List<String> reasons(int count) {
-        return stored(topic + "-dead", count).stream()
-                .map(letter -> String.valueOf(letter.header("keptlog-reason")))
-                .toList();
-    }
 
     class ByType {
         @KeptlogListener(stream = "shop", topic = "${topic}", group = "g", concurrency = "4")
@@ -139,12 +101,72 @@ class ListenersTest extends WithServer {
 
     @Test
     @ExtendWith(OutputCaptureExtension.class)
-    void aLoneListenerStillTakesEveryEventAndWarnsOnce(CapturedOutput output) {
-        send(Message.json("{\"order\": 1}"), new Refunded(2), new Refunded(3));
+    void aLoneListenerTakesANameThatTheApplicationDoesNotKnowAndWarnsOnce(CapturedOutput output) {
+        send(Message.json("{\"order\": 1}"), named("Created", 2), named("Created", 3));
 
         with(new Lone())
                 .run(context -> assertThat(take(seen, 3)).containsExactly(new Placed(1), new Placed(2), new Placed(3)));
         assertThat(output.getAll()).containsOnlyOnce("gets an event of another type");
+    }
+
+    private static Message named(String type, int order) {
+        return Message.json("{\"order\": " + order + "}").withHeader("keptlog-type", type);
+    }
+
+    @Test
+    void aLoneListenerDoesNotGetATypeThatIsDeclaredBesideItsOwn() {
+        createGroup(Map.of());
+        send(new Refunded(1), new Cancelled(2), new Placed(3));
+
+        with(new Lone()).run(context -> {
+            assertThat(take(seen, 1)).containsExactly(new Placed(3));
+            assertThat(reasons(2).get(0)).startsWith("No listener takes the type Refunded.");
+        });
+    }
+
+    static class Base {
+        public int order;
+    }
+
+    static class Derived extends Base {}
+
+    class LoneBesideAnother {
+        @KeptlogListener(stream = "shop", topic = "${topic}", group = "g")
+        void on(Base event) {
+            seen.add(event.order);
+        }
+
+        @KeptlogListener(stream = "shop", topic = "${topic}", group = "other", type = "order.returned")
+        void on(Refunded order) {}
+    }
+
+    @Test
+    void aLoneListenerGetsItsSubtypesButNotWhatTheApplicationSendsOrListensTo() {
+        createGroup(Map.of());
+
+        with(new LoneBesideAnother()).run(context -> {
+            KeptlogTemplate own = context.getBean(KeptlogTemplate.class);
+            own.send("shop", topic, "key", new Placed(1)).join();
+            send(Message.json("{\"order\": 2}").withHeader("ce-type", "order.returned"));
+            var derived = new Derived();
+            derived.order = 3;
+            own.send("shop", topic, "key", derived).join();
+
+            assertThat(take(seen, 1)).containsExactly(3);
+        });
+    }
+
+    @Test
+    void inStrictModeALoneListenerTakesOnlyItsOwnType() {
+        createGroup(Map.of());
+        send(Message.json("{\"order\": 1}"), named("Created", 2), new Placed(3));
+
+        with(new Lone())
+                .withPropertyValues("keptlog.client.listener.strict-types=true")
+                .run(context -> {
+                    assertThat(take(seen, 1)).containsExactly(new Placed(3));
+                    assertThat(reasons(2).get(1)).startsWith("No listener takes the type Created.");
+                });
     }
 
     class Batches {

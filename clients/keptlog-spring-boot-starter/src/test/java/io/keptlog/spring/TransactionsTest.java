@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -84,7 +85,8 @@ class TransactionsTest extends WithServer {
             sent.add(deferred("first"));
             nested(true, () -> cancelled.add(deferred("rolled back to a savepoint")));
             nested(false, () -> sent.add(deferred("second")));
-            template.sendNow("shop", topic, template.toMessage("before the commit"))
+            CompletableFuture.runAsync(() ->
+                            template.send("shop", topic, "before the commit").join())
                     .join();
         });
         deferred("without a transaction").join();
@@ -169,6 +171,60 @@ class TransactionsTest extends WithServer {
                 .isEqualTo(IntStream.range(0, 51).boxed().toList());
         assertThat(stored.get(0).key()).isEqualTo("ada");
         assertThat(stored.get(0).header("keptlog-type")).isEqualTo("Placed");
+    }
+
+    /** The first transaction has committed, and its thread is held up, while a second one runs from start to end. */
+    private void commitBeforeTheFirstThreadGoesOn(IntConsumer send) {
+        transaction.executeWithoutResult(status -> {
+            send.accept(1);
+            TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+                @Override
+                public void afterCommit() {
+                    CompletableFuture.runAsync(() -> transaction.executeWithoutResult(second -> send.accept(2)))
+                            .join();
+                }
+            });
+        });
+
+        assertThat(stored(topic, 2))
+                .extracting(event -> event.text().replaceAll("\\D", ""))
+                .containsExactly("1", "2");
+    }
+
+    @Test
+    void aPublicationIsNotPassedByThatOfALaterCommit() {
+        commitBeforeTheFirstThreadGoesOn(number -> events.publishEvent(new Placed(topic, "ada", number)));
+        awaitPublications("COMPLETED", 2);
+    }
+
+    @Test
+    void aDeferredMessageIsNotPassedByThatOfALaterCommit() {
+        commitBeforeTheFirstThreadGoesOn(number -> {
+            var unused = deferred("" + number);
+        });
+    }
+
+    @Test
+    void transactionsThatLockOneRowPublishInTheOrderOfTheirCommits() {
+        database.sql("create table versions as select 0 as version").update();
+        Runnable changes = () -> IntStream.range(0, 25)
+                .forEach(i -> transaction.executeWithoutResult(status -> {
+                    database.sql("update versions set version = version + 1").update();
+                    int version = database.sql("select version from versions")
+                            .query(Integer.class)
+                            .single();
+                    events.publishEvent(new Placed(topic, "ada", version));
+                }));
+
+        IntStream.range(0, 4)
+                .mapToObj(i -> CompletableFuture.runAsync(changes, task -> new Thread(task).start()))
+                .toList()
+                .forEach(CompletableFuture::join);
+
+        assertThat(stored(topic, 100))
+                .extracting(event -> Integer.parseInt(event.text().replaceAll("\\D", "")))
+                .isSorted();
+        awaitPublications("COMPLETED", 100);
     }
 
     @Test

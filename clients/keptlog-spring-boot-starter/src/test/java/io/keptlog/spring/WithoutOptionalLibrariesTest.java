@@ -14,6 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.context.annotation.Bean;
+import org.springframework.messaging.handler.annotation.Header;
 
 /** Needs a JVM of its own, because a filtering class loader does not keep the starter's classes from linking. */
 class WithoutOptionalLibrariesTest extends WithServer {
@@ -23,6 +24,9 @@ class WithoutOptionalLibrariesTest extends WithServer {
         KeptlogTopic topic() {
             return KeptlogTopic.of("shop", "plain");
         }
+
+        @KeptlogListener(stream = "shop", topic = "plain", group = "g")
+        void on(String text, @Header(required = false) String tenant) {}
 
         public static void main(String[] args) {
             try (var context = SpringApplication.run(Plain.class, args)) {
@@ -34,13 +38,14 @@ class WithoutOptionalLibrariesTest extends WithServer {
     }
 
     @Test
-    void anApplicationNeedsNeitherTransactionsNorModulithNorHealth(@TempDir Path directory) throws Exception {
+    void anApplicationNeedsNeitherTransactionsNorModulithNorHealthNorValidation(@TempDir Path directory)
+            throws Exception {
         String classPath = Arrays.stream(System.getProperty("java.class.path").split(File.pathSeparator))
                 .filter(
                         entry -> !new File(entry)
                                 .getName()
                                 .matches(
-                                        ".*(spring-tx|modulith|jdbc|-sql|transaction|persistence|health|tracing|brave|-test).*jar"))
+                                        ".*(spring-tx|modulith|jdbc|-sql|transaction|persistence|health|validat|tracing|brave|-test).*jar"))
                 .collect(Collectors.joining(File.pathSeparator));
         File log = directory.resolve("plain.log").toFile();
         var builder = new ProcessBuilder(
