@@ -50,9 +50,10 @@ public enum Durability {
     }
 
     /**
-     * The messages that a failure would destroy now. A power failure destroys those that are appended but not synced.
+     * The messages that a failure would destroy now. For a power failure, these are the unsynced messages of replicated topics; a persisted
+     * topic has acknowledged none.
      *
-     * @param ageMillis age of the oldest of these messages, 0 when there is none
+     * @param ageMillis age of the oldest of these messages, or of an older write that still waits for its fsync; 0 when there is none
      */
     public record AtRisk(long messages, long bytes, long ageMillis) {
         public static final AtRisk NOTHING = new AtRisk(0, 0, 0);

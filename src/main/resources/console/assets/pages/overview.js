@@ -44,7 +44,7 @@ function showTiles(tiles, last) {
     tile('Produced', `${format.rate(last.produced)}/s`, `messages, ${format.bytes(last.producedBytes)}/s`),
     tile('Consumed', `${format.rate(last.consumed)}/s`, 'messages, read or claimed'),
     tile('Acknowledgement latency', format.latency(ack), ack === null ? 'no writes right now' : `p99, ${durability}`),
-    tile('At risk', format.plural(last.atRiskMessages, 'message'), last.atRiskMessages === 0 ? 'all data is on disk' : `${format.bytes(last.atRiskBytes)} not on disk yet`),
+    tile('At risk', format.plural(last.atRiskMessages, 'message'), last.atRiskMessages === 0 ? 'all that is acknowledged is on disk' : `${format.bytes(last.atRiskBytes)} acknowledged, not on disk yet`),
   );
 }
 
@@ -61,7 +61,7 @@ async function showPlots(place, trouble, tiles, signal) {
     plot(uPlot, {title: 'Throughput', note: 'Messages per second', least: 10, format: format.rate, series: [{name: 'produced', tone: 'one', value: (s) => s.produced}, {name: 'consumed', tone: 'two', value: (s) => s.consumed}]}),
     plot(uPlot, {title: 'Acknowledgement latency', note: 'p99, from append to acknowledgement', least: 0.001, format: format.latency, series: [{name: 'persisted', tone: 'one', value: (s) => s.persisted.p99}, {name: 'replicated', tone: 'two', value: (s) => s.replicated.p99}]}),
     plot(uPlot, {title: 'fsync latency', note: 'How long the disk takes to store data safely', least: 0.001, format: format.latency, series: [{name: 'p50', tone: 'one', value: (s) => s.sync.p50}, {name: 'p99', tone: 'two', value: (s) => s.sync.p99}]}),
-    plot(uPlot, {title: 'Data at risk', note: 'Acknowledged, but not synced: a power failure would lose it', least: KIB, steps: BYTE_STEPS, format: format.bytes, series: [{name: 'at risk', tone: 'three', value: (s) => s.atRiskBytes}]}),
+    plot(uPlot, {title: 'Data at risk', note: 'Acknowledged, but not synced. Persisted topics never have any', least: KIB, steps: BYTE_STEPS, format: format.bytes, series: [{name: 'at risk', tone: 'three', value: (s) => s.atRiskBytes}]}),
   ];
   fill(place, all.map((p) => p.figure));
   const redraw = () => {
@@ -131,7 +131,7 @@ function disk(durability) {
     facts([
       ['Storage faults', durability.faults === 0 ? pill('none', 'good') : pill(format.count(durability.faults), 'bad')],
       ['Open recovery reports', durability.open_reports === 0 ? pill('none', 'good') : h('a', {href: '#/recovery'}, pill(String(durability.open_reports), 'warn'))],
-      durability.archive && ['Archive', archiveState(durability.archive)],
+      durability.archive && ['Archive', h('a', {href: '#/archive'}, archiveState(durability.archive))],
       found && ['Disk check', pill(verdict.text, verdict.tone)],
       found && ['File system', found.file_system],
       found?.sync && ['Disk check: fsync p50', format.latency(found.sync.p50_micros / 1e6)],

@@ -2,6 +2,7 @@
 package io.keptlog.storage.log;
 
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability;
 import io.keptlog.domain.Durability.AtRisk;
 import io.keptlog.domain.Durability.Evidence;
 import io.keptlog.domain.Durability.Visibility;
@@ -316,10 +317,11 @@ final class SegmentedLog implements PartitionLog {
         if (last.endOffset() <= persisted.endOffset()) {
             return AtRisk.NOTHING;
         }
-        return new AtRisk(
-                last.endOffset() - persisted.endOffset(),
-                last.bytes() - persisted.bytes(),
-                Math.max(0, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - state.dirtySinceNanos())));
+        long ageMillis = Math.max(0, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - state.dirtySinceNanos()));
+        // A persisted topic acknowledges no write before its fsync. The age still shows a disk that has stalled.
+        return spec.options().durability() == Durability.PERSISTED
+                ? new AtRisk(0, 0, ageMillis)
+                : new AtRisk(last.endOffset() - persisted.endOffset(), last.bytes() - persisted.bytes(), ageMillis);
     }
 
     /** The log's problem for health, if it has one. Never fatal, because other partitions may still take writes. */

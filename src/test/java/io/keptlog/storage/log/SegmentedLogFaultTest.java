@@ -36,6 +36,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -157,6 +158,21 @@ class SegmentedLogFaultTest {
         names.release();
         log.syncTarget().awaitPersisted(100, soon());
         assertThat(log.status().atRisk().messages()).isZero();
+    }
+
+    @Test
+    void aPersistedWriteThatWaitsForItsSyncHasNoReceiptAndIsNotAtRisk() {
+        PartitionLog log = fixture.create(new LogOptions(8192, Durability.PERSISTED, 1000, 1 << 20, false));
+        FaultyFiles.Hold hold = files.hold(Call.SYNC, LOGS);
+        append(log, 100);
+        assertThat(log.status().endOffset()).isEqualTo(1);
+        assertThat(log.syncTarget().persistedEnd()).isZero();
+
+        assertThat(log.status().atRisk().messages()).isZero();
+        assertThat(log.status().atRisk().bytes()).isZero();
+        Awaitility.await("a stalled disk shows in the age")
+                .until(() -> log.status().atRisk().ageMillis() > 0);
+        hold.release();
     }
 
     static List<Throwable> failures() {
