@@ -23,6 +23,7 @@ import {groupsPage} from './pages/groups.js';
 import {groupPage} from './pages/group.js';
 import {replicationPage} from './pages/replication.js';
 import {recoveryPage} from './pages/recovery.js';
+import {archivePage} from './pages/archive.js';
 import {clusterPage} from './pages/cluster.js';
 import {usersPage} from './pages/users.js';
 import {userPage} from './pages/user.js';
@@ -43,6 +44,7 @@ const ROUTES = [
   ['groups', groupsPage],
   ['groups/:stream/:topic/:group', groupPage],
   ['recovery', recoveryPage],
+  ['archive', archivePage],
   ['cluster', clusterPage],
   ['users', usersPage],
   ['users/:user', userPage],
@@ -92,6 +94,7 @@ function navigation() {
     ['Streams', 'streams', seesStreams],
     ['Groups', 'groups', () => seesStreams() || may('read_topics')],
     ['Recovery', 'recovery', () => may('read_servers')],
+    ['Archive', 'archive', () => may('read_servers')],
     ['Users', 'users', () => may('read_users')],
     ['Cluster', 'cluster', () => inCluster && may('read_servers')],
   ].map(([text, path, allowed]) => ({path, allowed, item: h('li', {hidden: true}, h('a', {href: `#/${path}`}, icon(ICONS[text.toLowerCase()]), h('span', {}, text)))}));

@@ -5,9 +5,11 @@ import io.keptlog.archive.ArchiveSettings;
 import io.keptlog.archive.Archiver;
 import io.keptlog.archive.BrokerArchive;
 import io.keptlog.archive.RunningArchive;
+import io.keptlog.archive.StoredHistory;
 import io.keptlog.archive.commit.ServerSource;
 import io.keptlog.archive.store.ArchiveUrl;
 import io.keptlog.metrics.ArchiveMeters;
+import io.keptlog.service.archive.ArchiveOverview;
 import io.keptlog.service.archive.ArchiveService;
 import io.keptlog.storage.ArchivedCluster;
 import io.keptlog.storage.RecoveryReports;
@@ -44,18 +46,7 @@ class ArchiveConfiguration {
             RecoveryReports reports,
             MeterRegistry registry,
             InstantSource clock) {
-        KeptlogProperties.Archiving given = properties.archive();
-        ArchiveSettings settings = given.url() == null
-                ? null
-                : new ArchiveSettings(
-                        ArchiveUrl.parse(given.url()),
-                        given.interval(),
-                        given.keep(),
-                        given.rate().toBytes(),
-                        given.verifyRate().toBytes(),
-                        given.verifyEvery(),
-                        given.singleWriter(),
-                        given.writeTimeout());
+        ArchiveSettings settings = settings(properties);
         if (cluster.isPresent()) {
             return new MaybeArchiver(ofBroker(settings, cluster.get(), registry, clock));
         }
@@ -68,6 +59,21 @@ class ArchiveConfiguration {
                 settings, source, logs.orElseThrow(), source.dataDir().toFile().getTotalSpace(), clock);
         ArchiveMeters.watch(registry, archiver::status);
         return new MaybeArchiver(archiver);
+    }
+
+    private static @Nullable ArchiveSettings settings(KeptlogProperties properties) {
+        KeptlogProperties.Archiving given = properties.archive();
+        return given.url() == null
+                ? null
+                : new ArchiveSettings(
+                        ArchiveUrl.parse(given.url()),
+                        given.interval(),
+                        given.keep(),
+                        given.rate().toBytes(),
+                        given.verifyRate().toBytes(),
+                        given.verifyEvery(),
+                        given.singleWriter(),
+                        given.writeTimeout());
     }
 
     /** Other brokers may have an archive although this one has none, so its meters come when it finds that out. */
@@ -84,6 +90,12 @@ class ArchiveConfiguration {
     @Bean
     ArchiveService archiveService(MaybeArchiver maybe, KeptlogProperties properties) {
         return new ArchiveService(maybe.archiver, properties.archive().writeTimeout());
+    }
+
+    @Bean
+    ArchiveOverview archiveOverview(ArchiveService archive, KeptlogProperties properties) {
+        ArchiveSettings settings = settings(properties);
+        return new ArchiveOverview(archive, settings == null ? null : new StoredHistory(settings));
     }
 
     @Bean

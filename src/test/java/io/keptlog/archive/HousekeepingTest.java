@@ -3,6 +3,9 @@ package io.keptlog.archive;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.mockito.ArgumentMatchers.any;
+import static org.mockito.Mockito.doAnswer;
+import static org.mockito.Mockito.mock;
 
 import io.keptlog.archive.commit.RefusedException;
 import io.keptlog.archive.commit.Throttle;
@@ -21,17 +24,21 @@ import io.keptlog.storage.file.SimulatedFiles;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.mockito.AdditionalAnswers;
 
 /** Repacking, clean-up and verification, over days. */
 class HousekeepingTest {
@@ -67,6 +74,43 @@ class HousekeepingTest {
             assertThat(Machine.restored(store, Machine.until(moment.getKey()))).isEqualTo(moment.getValue());
         }
         assertThat(ArchiveCheck.run(store, Restore.Listener.NONE).findings()).isEmpty();
+        requireOldestRestorable();
+    }
+
+    private void requireOldestRestorable() throws IOException {
+        var commits = new Commits(store);
+        long number = commits.span().oldest();
+        while (!commits.read(number).header().hasFullManifest()) {
+            number++;
+        }
+        Instant oldest = commits.read(number).header().time();
+        assertThat(commits.oldestRestorable()).isEqualTo(oldest);
+        assertThat(new Commits(listingNewestFirst()).oldestRestorable()).isEqualTo(oldest);
+    }
+
+    /** A directory lists its files in any order. */
+    private ObjectStore listingNewestFirst() throws IOException {
+        ObjectStore reversed = mock(ObjectStore.class, AdditionalAnswers.delegatesTo(store));
+        List<String> keys = new ArrayList<>();
+        store.list(Commit.PREFIX, keys::add);
+        doAnswer(call -> keys.reversed().stream().allMatch(call.<Predicate<String>>getArgument(1)))
+                .when(reversed)
+                .list(any(), any());
+        return reversed;
+    }
+
+    @Test
+    void theOldestRestorableMomentIsFoundWhileCommitsAreBeingDeleted() throws IOException {
+        assertThat(new Commits(store).oldestRestorable()).isNull();
+        for (int i = 0; i < 80; i++) {
+            machine.pass(Duration.ofMinutes(i % 20 == 19 ? 90 : 1));
+            machine.append(1, 1);
+            machine.commit();
+        }
+        for (int number = 1; number < 70; number++) {
+            requireOldestRestorable();
+            store.delete(Commit.key(number));
+        }
     }
 
     private Manifest newest() throws IOException {

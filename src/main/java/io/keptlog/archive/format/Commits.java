@@ -3,6 +3,7 @@ package io.keptlog.archive.format;
 
 import io.keptlog.archive.store.ObjectStore;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.LongSummaryStatistics;
 import java.util.function.Predicate;
 import java.util.stream.LongStream;
@@ -55,6 +56,45 @@ public final class Commits {
             newest++;
         }
         return newest < number ? new Span(0, 0) : new Span(listed.getCount() > 0 ? listed.getMin() : number, newest);
+    }
+
+    /**
+     * When the oldest commit that has a full manifest was made; null if there is none. It does not list all commits, of which there may be
+     * millions, but relies on their numbers having no gaps. Behind a missing commit, it may give a later time.
+     */
+    public @Nullable Instant oldestRestorable() throws IOException {
+        var listed = new LongSummaryStatistics();
+        store.list(Commit.PREFIX, key -> {
+            if (Commit.number(key) > 0) {
+                listed.accept(Commit.number(key));
+            }
+            return listed.getCount() < FETCHES;
+        });
+        if (listed.getCount() == 0) {
+            return null;
+        }
+        long oldest = listed.getMin();
+        for (long absent = exists(oldest - 1) ? 0 : oldest - 1; oldest - absent > 1; ) {
+            long middle = (absent + oldest) / 2;
+            if (exists(middle)) {
+                oldest = middle;
+            } else {
+                absent = middle;
+            }
+        }
+        // While old commits are being deleted, the oldest ones have lost the manifest that they change.
+        for (long number = oldest, step = 1; step > 0; ) {
+            Stored stored = readIfIntact(number + step - 1);
+            if (stored != null && stored.header().base() >= oldest) {
+                return Instant.ofEpochMilli(stored.header().baseTimeMillis());
+            } else if (stored != null || exists(number + step - 1)) {
+                number += step;
+                step *= 2;
+            } else {
+                step /= 2;
+            }
+        }
+        return null;
     }
 
     /** Also if it is damaged. */

@@ -99,6 +99,7 @@ abstract class ConsoleFixture {
                 topic + "/settings",
                 topic + "/replication",
                 "/recovery",
+                "/archive",
                 "/users",
                 "/users/0",
                 "/tokens",

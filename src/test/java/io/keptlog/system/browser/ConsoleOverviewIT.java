@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.system.browser;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.archive.format.ArchiveMarker;
+import io.keptlog.archive.store.ArchiveUrl;
 import io.keptlog.system.browser.Browser.Axe;
 import io.keptlog.system.harness.ServerProcess;
 import java.io.IOException;
@@ -10,7 +14,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The overview lists what is wrong now. */
+/** The overview lists what is wrong now, and the archive's page says more about it. */
 @Tag("long")
 class ConsoleOverviewIT extends ConsoleFixture {
     @Test
@@ -41,6 +45,24 @@ class ConsoleOverviewIT extends ConsoleFixture {
                 root.post(group + "/blocked/0/0/skip", "").expect(200);
                 browser.awaitTrue(
                         "return document.querySelector('.findings')?.textContent.includes('billing') === false");
+
+                browser.click(".side a", "Archive");
+                browser.awaitText(".tile", "failing");
+                browser.awaitText(".reason", "The place is not an archive.");
+                browser.screenshot("wide-light-archive-failing");
+
+                try (var store = new ArchiveUrl.Directory(archive).open()) {
+                    assertThat(ArchiveMarker.init(store)).isTrue();
+                }
+                browser.awaitText(".tile", "All messages are archived.");
+                browser.awaitTrue(
+                        "return /Oldest moment20\\d\\d-.*Newest moment20\\d\\d-/.test(document.body.textContent)");
+                browser.awaitText(".facts", archive.toString());
+                new Axe(browser).requireNoSeriousFault("the archive");
+                browser.screenshot("wide-light-archive");
+                browser.window(360, 900);
+                browser.awaitTrue("return document.documentElement.scrollWidth <= innerWidth");
+                browser.screenshot("narrow-light-archive");
             } finally {
                 browser.visit(server.port());
             }
