@@ -38,6 +38,7 @@ class DocumentedBlocksTest {
             Map.entry("docs/live.md", "system/DocumentedCommandsIT"),
             Map.entry("docs/migration.md", "system/DocumentedCommandsIT"),
             Map.entry("docs/moving.md", "archive/MoveIT"),
+            Map.entry("docs/recurring.md", "http/RecurringJobsTest"),
             Map.entry("docs/senders.md", "http/SendersTest"),
             Map.entry("examples/README.md", "system/ExamplesIT"));
 
