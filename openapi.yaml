@@ -191,6 +191,36 @@ paths:
       summary: Remove the quorums of a stream (Pulsar's admin path)
       tags:
       - Cluster
+  /archive:
+    get:
+      description: "Needs read_servers. The oldest moment is read from the archive,\
+        \ at most once a minute."
+      operationId: getArchive
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ArchiveOverview"
+          description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+      summary: "Show the archive's state, and the moments that can be restored"
+      tags:
+      - Durability
   /bookies:
     get:
       description: Needs read_servers. The metrics are a few seconds old.
@@ -2883,6 +2913,71 @@ paths:
       summary: Finish jobs without running them
       tags:
       - Claims
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/{partition_id}/{offset}/failures:
+    get:
+      description: "Needs poll_messages. Lists the releases that had a detail, as\
+        \ far as the server still has them."
+      operationId: listJobFailures
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      - example: 0
+        in: path
+        name: partition_id
+        required: true
+        schema:
+          type: string
+      - example: 0
+        in: path
+        name: offset
+        required: true
+        schema:
+          type: integer
+          format: int64
+          minimum: 0
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/JobFailures"
+          description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+      summary: Show the details of a job's failures
+      tags:
+      - Consumer groups
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/reset:
     post:
       description: "Needs poll_messages; if the group has options, manage_topic. Sets\
@@ -2945,6 +3040,57 @@ paths:
         "507":
           $ref: "#/components/responses/Refused507"
       summary: "Move a group to the first message, to now or to a time"
+      tags:
+      - Consumer groups
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/workers:
+    get:
+      description: "Needs poll_messages. Lists those that hold jobs, wait for some,\
+        \ or have claimed in the last 90 seconds."
+      operationId: listWorkers
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Workers"
+          description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+      summary: List a group's workers
       tags:
       - Consumer groups
   /streams/{stream_id}/topics/{topic_id}/consumer-offsets:
@@ -5848,6 +5994,37 @@ components:
           description: "starting, running, failing (it keeps trying), or refused (the\
             \ archive belongs to another data directory)."
           example: running
+    ArchiveOverview:
+      type: object
+      description: All members are null on a server without an archive.
+      properties:
+        archive:
+          oneOf:
+          - $ref: "#/components/schemas/Archive"
+          - type: "null"
+        keep_seconds:
+          type:
+          - integer
+          - "null"
+          format: int64
+          description: "How far back a restore is meant to go: keptlog.archive.keep."
+        location:
+          type:
+          - string
+          - "null"
+          description: The directory or the bucket.
+          example: s3://backups/keptlog/
+        restorable_from:
+          type:
+          - string
+          - "null"
+          format: date-time
+          description: The oldest moment that can be restored. The newest is last_commit.
+        restorable_from_unknown:
+          type:
+          - string
+          - "null"
+          description: Why restorable_from is not known.
     AtRisk:
       type: object
       properties:
@@ -7439,6 +7616,21 @@ components:
           format: byte
           description: "Base64, 1 to 255 bytes."
           example: ZXU=
+    HeldJob:
+      type: object
+      properties:
+        offset:
+          type: integer
+          format: int64
+        partition_id:
+          type: integer
+          format: int32
+        since:
+          type:
+          - string
+          - "null"
+          format: date-time
+          description: When it was claimed.
     IdentityInfo:
       type: object
       properties:
@@ -7570,6 +7762,30 @@ components:
           description: "A part of the reason, in any case."
         state:
           $ref: "#/components/schemas/JobState"
+    JobFailure:
+      type: object
+      properties:
+        detail:
+          type: string
+          description: Such as a stack trace.
+        reason:
+          type:
+          - string
+          - "null"
+        time:
+          type: string
+          format: date-time
+    JobFailures:
+      type: object
+      properties:
+        complete:
+          type: boolean
+          description: false if a broker did not answer.
+        failures:
+          type: array
+          description: The newest first; at most ten.
+          items:
+            $ref: "#/components/schemas/JobFailure"
     JobPage:
       type: object
       properties:
@@ -9129,6 +9345,55 @@ components:
           - inactive
         username:
           type: string
+    Worker:
+      type: object
+      description: "A user at an address with a User-Agent. After a restart, only\
+        \ the user of a running job is known."
+      properties:
+        address:
+          type:
+          - string
+          - "null"
+          description: "Only for its own user, and with read_servers."
+        jobs:
+          type: array
+          description: The ten of them that it has held longest.
+          items:
+            $ref: "#/components/schemas/HeldJob"
+        last_seen:
+          type:
+          - string
+          - "null"
+          format: date-time
+        running:
+          type: integer
+          format: int32
+          description: The jobs that it holds.
+        user:
+          type:
+          - string
+          - "null"
+          description: null if the user was deleted.
+        user_agent:
+          type:
+          - string
+          - "null"
+        waiting:
+          type: integer
+          format: int32
+          description: Its claims that wait for a job.
+    Workers:
+      type: object
+      properties:
+        complete:
+          type: boolean
+          description: "false if a broker did not answer, or there is more than can\
+            \ be listed."
+        workers:
+          type: array
+          description: "The busiest first; at most 1,000."
+          items:
+            $ref: "#/components/schemas/Worker"
   securitySchemes:
     basic:
       description: "Username and password, or any name and a personal access token."

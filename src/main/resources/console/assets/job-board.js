@@ -90,7 +90,7 @@ export function jobBoard({frame, at, group, query, signal}, changed) {
   }
 
   function show({jobs, cursor}, forced) {
-    const next = jobs.length === 0 ? null : jobRows(frame, choice.state, jobs, {keyLink: (key) => address({key}), selectable: verbs.length > 0});
+    const next = jobs.length === 0 ? null : jobRows(frame, choice.state, jobs, {at, keyLink: (key) => address({key}), selectable: verbs.length > 0});
     const nothing = cursor !== undefined ? 'Nothing found so far. The next page goes on searching.' : `No ${choice.state} jobs${searching ? ' match' : ''}.`;
     const content = next?.element ?? h('p', {class: 'no-jobs'}, nothing);
     const listed = JSON.stringify(jobs.map((job) => ({...job, base64: job.base64?.length})));

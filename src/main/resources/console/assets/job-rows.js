@@ -5,6 +5,7 @@ import * as format from './format.js';
 import {h, icon} from './dom.js';
 import {headersOf, valueText} from './event.js';
 import {ICONS} from './icons.js';
+import {jobFailures} from './job-failures.js';
 import {payloadView, userHeaders} from './message.js';
 import {copyButton, facts, table} from './ui.js';
 
@@ -32,17 +33,18 @@ const OF_STATE = {
 };
 
 /**
+ * @param options.at the group's path
  * @param options.keyLink gives the address of the jobs with a key
  * @param options.selectable whether the jobs have check boxes
  * @returns the table, the selected jobs, and whether the user has selected or opened any
  */
-export function jobRows(frame, state, jobs, {keyLink, selectable}) {
+export function jobRows(frame, state, jobs, {at, keyLink, selectable}) {
   const boxes = new Map(jobs.map((job) => [job, h('input', {type: 'checkbox', 'aria-label': `Select job ${place(job)}`})]));
   const selected = () => jobs.filter((job) => boxes.get(job).checked);
   const all = h('input', {type: 'checkbox', 'aria-label': 'Select all jobs of this page', on: {change: () => boxes.forEach((box) => (box.checked = all.checked))}});
   const key = ({key: value}) => (typeof value === 'string' && value !== '' ? h('a', {class: 'cut verbatim', href: keyLink(value)}, value) : h('span', {class: 'cut verbatim'}, valueText(value ?? '')));
   const columns = [
-    ['Job', (job) => h('span', {class: 'job-name'}, selectable && boxes.get(job), opener(frame, job))],
+    ['Job', (job) => h('span', {class: 'job-name'}, selectable && boxes.get(job), opener(frame, at, job))],
     ['Key', key],
     ['Payload', (job) => (job.base64 === undefined ? h('span', {class: 'quiet'}, 'deleted') : h('span', {class: 'cut verbatim'}, preview(job.base64)))],
     ...OF_STATE[state],
@@ -63,12 +65,12 @@ export function jobRows(frame, state, jobs, {keyLink, selectable}) {
 /** Decodes only the beginning, because a payload can have megabytes. */
 const preview = (base64) => bytes.preview(bytes.fromBase64(base64.slice(0, 8_000)));
 
-function opener(frame, job) {
+function opener(frame, at, job) {
   let opened = null;
   const toggle = ({currentTarget}) => {
     const row = currentTarget.closest('tr');
     opened?.remove();
-    opened = opened === null ? h('tr', {role: 'row'}, h('td', {role: 'cell', colspan: row.cells.length}, details(frame, job))) : null;
+    opened = opened === null ? h('tr', {role: 'row'}, h('td', {role: 'cell', colspan: row.cells.length}, details(frame, at, job))) : null;
     currentTarget.ariaExpanded = String(opened !== null);
     if (opened !== null) {
       row.after(opened);
@@ -77,13 +79,14 @@ function opener(frame, job) {
   return h('button', {type: 'button', class: 'opener', 'aria-expanded': 'false', 'aria-label': `Job ${place(job)}`, on: {click: toggle}}, icon(ICONS.newer), place(job));
 }
 
-function details(frame, job) {
+function details(frame, at, job) {
   const content = job.base64 === undefined ? null : bytes.fromBase64(job.base64);
   const message = `#${frame.at}?partition=${job.partition_id}&from=offset&value=${job.offset}`;
   return h(
     'div',
     {class: 'message-body'},
     job.reason && h('p', {class: 'whole-reason verbatim'}, job.reason),
+    (job.reason || job.delivery_count > 0) && jobFailures(at, job),
     content === null
       ? h('p', {class: 'hint'}, 'Its message was deleted or is damaged.')
       : [payloadView(content), h('div', {class: 'actions'}, copyButton('payload', () => bytes.textOf(content) ?? bytes.hex(content), 'small'), h('a', {class: 'button small', href: message}, 'Show in the topic'))],

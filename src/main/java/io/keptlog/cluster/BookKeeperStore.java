@@ -27,6 +27,7 @@ import io.keptlog.cluster.ownership.PartitionOwnership;
 import io.keptlog.cluster.ownership.PartitionRouter;
 import io.keptlog.cluster.ownership.ServedPartitions;
 import io.keptlog.cluster.peer.ArchiveCalls;
+import io.keptlog.cluster.peer.BrokerQueries;
 import io.keptlog.cluster.peer.ClusterSecret;
 import io.keptlog.cluster.peer.PeerClient;
 import io.keptlog.cluster.peer.PeerServer;
@@ -40,6 +41,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.SharedBytes;
+import io.keptlog.storage.AllBrokers;
 import io.keptlog.storage.ArchivedCluster;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.OffsetStore;
@@ -94,6 +96,7 @@ public final class BookKeeperStore implements AutoCloseable {
     private final ClusterClaims claims;
     private final PeerServer peerServer;
     private final PeerClient peers;
+    private final BrokerQueries queries;
     private final ReplicaAuditor auditor;
     private final ClusterReplication replication;
     private final ServedPartitions served;
@@ -130,6 +133,7 @@ public final class BookKeeperStore implements AutoCloseable {
                 peer.host() + ":" + peerServer.port(),
                 CatalogValues.FORMAT);
         brokers = new Brokers(metadata, self, (int) settings.sessionTimeout().toMillis(), peers::abandon);
+        queries = new BrokerQueries(peers, this::otherBrokers, executor);
 
         bookieMonitor = new BookieMonitor(client.bookies(), executor);
         pendingBytes = new SharedBytes(settings.pendingBytesMax());
@@ -222,12 +226,27 @@ public final class BookKeeperStore implements AutoCloseable {
         catalog.refresh();
         catalog.prepare();
         bookieMonitor.start();
-        peerServer.start(new PeerService(served, auditor::result), ArchiveCalls.service(forArchive.answers()));
+        peerServer.start(
+                new PeerService(served, auditor::result),
+                ArchiveCalls.service(forArchive.answers()),
+                queries.service());
         metadata.onChange(this::changed);
         // Before the first request, so that a new cluster or the last upgraded broker refuses none.
         catalog.raiseFormat(brokers.catalogFormat());
         balancer.start();
         auditor.start();
+    }
+
+    public AllBrokers allBrokers() {
+        return queries;
+    }
+
+    /** Their addresses for requests between brokers. */
+    private List<String> otherBrokers() {
+        return brokers.live().stream()
+                .filter(broker -> !broker.id().equals(brokers.self().id()))
+                .map(Broker::peerAddress)
+                .toList();
     }
 
     private long partitionsMax() {
@@ -329,9 +348,8 @@ public final class BookKeeperStore implements AutoCloseable {
      */
     private void tellOtherBrokers() {
         var deadline = Deadline.inMillis(TELL_BROKERS_MILLIS);
-        List<CompletableFuture<Void>> told = brokers.live().stream()
-                .filter(b -> !b.id().equals(brokers.self().id()))
-                .map(b -> CompletableFuture.runAsync(() -> peers.catalogChanged(b.peerAddress(), deadline), executor))
+        List<CompletableFuture<Void>> told = otherBrokers().stream()
+                .map(address -> CompletableFuture.runAsync(() -> peers.catalogChanged(address, deadline), executor))
                 .toList();
         for (CompletableFuture<Void> one : told) {
             try {

@@ -16,6 +16,7 @@ import io.keptlog.domain.PeriodicTask;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.metrics.ClusterMeters;
 import io.keptlog.metrics.ServiceMeters;
+import io.keptlog.storage.AllBrokers;
 import io.keptlog.storage.ArchivedCluster;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.ConsumerLimit;
@@ -171,6 +172,11 @@ public class ClusterConfiguration {
     @Bean
     ArchivedCluster archivedCluster(BookKeeperStore store) {
         return store.forArchive();
+    }
+
+    @Bean
+    AllBrokers allBrokers(BookKeeperStore store) {
+        return store.allBrokers();
     }
 
     @Bean

@@ -24,7 +24,8 @@ import org.springframework.context.annotation.Import;
     JobService.class,
     PartitionLags.class,
     LagService.class,
-    UsageSurvey.class
+    UsageSurvey.class,
+    WorkersConfiguration.class
 })
 class GroupsConfiguration {
     @Bean

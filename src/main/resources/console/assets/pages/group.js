@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// One consumer group: its figures, its jobs, what holds it up and its options. The page refreshes itself.
+// One consumer group: its figures, its jobs and workers, what holds it up and its options. The page refreshes itself.
 import * as format from '../format.js';
 import {get, path, post, put} from '../api.js';
 import {fill, h, refill, update} from '../dom.js';
@@ -11,6 +11,7 @@ import {rateTiles} from '../job-rates.js';
 import {repeat} from '../repeat.js';
 import {readTopic} from '../topic-frame.js';
 import {attempt, button, card, choice, dialog, errorBox, field, form, heading, input, notice, problemBox, table, tile} from '../ui.js';
+import {workersCard} from '../workers.js';
 
 const REFRESH_EVERY_MILLIS = 2_000;
 const RESETS = {
@@ -57,7 +58,7 @@ export async function groupPage({params, query, signal}) {
 
   await show(first);
   repeat(signal, REFRESH_EVERY_MILLIS, refresh);
-  const node = h('div', {}, heading(first.name, {crumbs: [['Groups', '#/groups']], actions, note}), stale, trouble, tiles, board.node, keys, partitions, options);
+  const node = h('div', {}, heading(first.name, {crumbs: [['Groups', '#/groups']], actions, note}), stale, trouble, tiles, board.node, workersCard(frame, at, signal), keys, partitions, options);
   return {title: `Group ${first.name}`, node};
 }
 

@@ -112,6 +112,36 @@ class WorkCommandTest {
     }
 
     @Test
+    void theEndOfStandardErrorGoesWithAFailureAndStillReachesTheWorkersOwn() throws IOException {
+        WorkGroup group = WorkGroup.create(root, topic, "'max_deliveries': 1, 'on_dead_letter': 'skip'")
+                .fill("fails", "rejects", "lingers", "waits");
+        Path handler = script(
+                """
+                case $KEPTLOG_KEY in
+                    fails) seq 100000 >&2; printf '\\033[31mno such table\\033[0m\\n' >&2; exit 1;;
+                    rejects) echo 'no address' > /dev/stderr; exit 65;;
+                    lingers) (until [ -e go ]; do sleep 0.05; done; echo one >&2; sleep 0.05; echo two >&2; touch alive) & ;;
+                    waits) touch go; until [ -e alive ]; do sleep 0.05; done;;
+                esac""");
+
+        CommandRun run = work(group.name(), "--timeout 60s -- " + handler);
+
+        assertThat(run.err()).contains("\n50000\n", "no address\n", "one\n", "Deliveries: 2 done");
+        assertThat(root.get(group.path() + "/jobs/0/0/failures")
+                        .has("/failures/0/reason", "exit code 1")
+                        .text("/failures/0/detail"))
+                .startsWith("[…]\n99")
+                .endsWith("\n100000\nno such table")
+                .hasSizeBetween(4_000, 4_200);
+        root.get(group.path() + "/jobs/0/1/failures").has("/failures/0/detail", "no address");
+
+        WorkGroup discreet = WorkGroup.create(root, topic, "'max_deliveries': 1, 'on_dead_letter': 'skip'");
+        work(discreet.name(), "--no-detail -- " + script("echo secret >&2; exit 1"));
+        assertThat(root.get(discreet.path() + "/jobs/0/0/failures").expect(200).at("/failures"))
+                .isEmpty();
+    }
+
+    @Test
     void theExitCodeDecidesAndAJobMayOutlastItsLease() throws IOException {
         WorkGroup group = WorkGroup.create(root, topic, "'backoff': '10ms', 'max_deliveries': 2, 'lease': '7s'")
                 .fill("slow", "flaky", "flaky", "bad", "bad", "broken");

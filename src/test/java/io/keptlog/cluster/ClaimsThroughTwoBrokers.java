@@ -25,11 +25,17 @@ final class ClaimsThroughTwoBrokers {
         first.produce(topic, 1, "d");
 
         Reply claim = other.claim("partition_id=0&wait=60s").has("/events/0/text", "a");
+        first.get(one.path() + "/workers")
+                .has("/complete", true)
+                .has("/workers/0/address", "127.0.0.1")
+                .has("/workers/0/running", 1);
         one.say(claim, "extend", "{'lease': '1m'}").has("/lease_ms", 60_000);
         one.say(claim, "ack", "").has("/stored_in", "ack_quorum");
         other.say(claim, "ack", "").has("/stored_offset", 0);
-        other.say(one.claim("partition_id=0"), "release", "{'outcome': 'reject'}")
+        first.get(one.path() + "/workers").has("/workers/0/running", 0);
+        other.say(one.claim("partition_id=0"), "release", "{'outcome': 'reject', 'offsets': [1], 'detail': 'a trace'}")
                 .expect(200);
+        first.get(one.path() + "/jobs/0/1/failures").has("/complete", true).has("/failures/0/detail", "a trace");
         second.get(Client.topic("work", "dead") + "/events?wait=60s").has("/events/0/text", "b");
         first.storeOffset(topic, 0, "audit", 0).expect(204);
         await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> {

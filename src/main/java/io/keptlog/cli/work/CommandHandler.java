@@ -7,6 +7,7 @@ import io.keptlog.client.Event;
 import io.keptlog.client.EventHandler;
 import io.keptlog.client.RejectException;
 import io.keptlog.client.ReturnException;
+import io.keptlog.client.internal.Detailed;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -30,10 +31,15 @@ final class CommandHandler implements EventHandler, AutoCloseable {
     private static final Duration NOT_STARTED_DELAY = Duration.ofSeconds(10);
 
     private static final int NOT_STARTED_IN_A_ROW_MAX = 100;
+    /** For the rest of the standard error. After a success, a program that the command has left running may keep it open. */
+    private static final Duration OUTPUT_WAIT = Duration.ofMillis(200);
+
+    private static final Duration OUTPUT_WAIT_AFTER_FAILURE = Duration.ofSeconds(1);
 
     private final List<String> command;
     private final EventEnvironment environment;
     private final Duration timeout;
+    private final boolean sendsDetail;
     private final WorkState state;
     private final Processes processes;
     private final Suspects suspects = new Suspects();
@@ -43,13 +49,34 @@ final class CommandHandler implements EventHandler, AutoCloseable {
 
     private record NotStarted(String why, long emptyClaims) {}
 
+    /** @param detail the end of the standard error, after a failure */
+    private record Exit(int code, String detail) {}
+
+    private static final class Rejected extends RejectException implements Detailed {
+        private static final long serialVersionUID = 1;
+
+        private final String detail;
+
+        Rejected(Exit exit) {
+            super("exit code " + exit.code());
+            detail = exit.detail();
+        }
+
+        @Override
+        public String detail() {
+            return detail;
+        }
+    }
+
     /** @throws Misuse there is no such program */
-    CommandHandler(List<String> command, EventEnvironment environment, Duration timeout, WorkState state)
+    CommandHandler(
+            List<String> command, EventEnvironment environment, Duration timeout, boolean sendsDetail, WorkState state)
             throws Misuse {
         Programs.require(command.getFirst());
         this.command = command;
         this.environment = environment;
         this.timeout = timeout;
+        this.sendsDetail = sendsDetail;
         this.state = state;
         this.processes = new Processes();
     }
@@ -64,16 +91,38 @@ final class CommandHandler implements EventHandler, AutoCloseable {
         }
     }
 
-    private int run(Event event) throws InterruptedException, DeliveryFailed {
-        Process process = start(event);
+    private Exit run(Event event) throws InterruptedException, DeliveryFailed {
+        ProcessBuilder builder = processes.builder(command).inheritIO();
+        environment.describe(event, builder.environment());
+        StandardError errors = sendsDetail ? StandardError.redirect(builder) : null;
+        Process process;
+        try {
+            process = start(event, builder);
+        } finally {
+            if (errors != null) {
+                errors.started();
+            }
+        }
+        boolean isInTime = await(process);
+        String detail = "";
+        if (errors != null) {
+            errors.awaitEnd(isInTime && process.exitValue() == 0 ? OUTPUT_WAIT : OUTPUT_WAIT_AFTER_FAILURE);
+            detail = errors.tail();
+        }
+        if (!isInTime) {
+            throw new DeliveryFailed("the command took longer than " + Output.duration(timeout.toMillis()), detail);
+        }
+        return new Exit(process.exitValue(), detail);
+    }
+
+    /** Returns false if the command had to be ended. */
+    private boolean await(Process process) throws InterruptedException {
         long endNanos = System.nanoTime() + timeout.toNanos();
         boolean succeeded = false;
         try {
-            if (!process.waitFor(timeout)) {
-                throw new DeliveryFailed("the command took longer than " + Output.duration(timeout.toMillis()));
-            }
-            succeeded = process.exitValue() == 0;
-            return process.exitValue();
+            boolean isInTime = process.waitFor(timeout);
+            succeeded = isInTime && process.exitValue() == 0;
+            return isInTime;
         } finally {
             if (succeeded) {
                 processes.endLater(process, endNanos);
@@ -83,9 +132,10 @@ final class CommandHandler implements EventHandler, AutoCloseable {
         }
     }
 
-    private void decide(Event event, int code) throws InterruptedException, DeliveryFailed {
+    private void decide(Event event, Exit exit) throws InterruptedException, DeliveryFailed {
+        int code = exit.code();
         if (NOT_STARTED.contains(code)) {
-            blame(event, "exit code " + code + ", which means that a program could not be run");
+            blame(event, "exit code " + code + ", which means that a program could not be run", exit.detail());
         }
         suspects.gotThrough(event);
         notStarted = null;
@@ -93,18 +143,18 @@ final class CommandHandler implements EventHandler, AutoCloseable {
             return;
         }
         if (code == REJECT) {
-            throw new RejectException("exit code " + code);
+            throw new Rejected(exit);
         }
         if (SIGNALLED.contains(code) && state.awaitStop(SIGNAL_SPREAD)) {
             throw WorkState.stopped();
         }
-        throw new DeliveryFailed("exit code " + code);
+        throw new DeliveryFailed("exit code " + code, exit.detail());
     }
 
     /** Always throws. The deployment may be broken, or only this message needs the missing program. */
-    private void blame(Event event, String reason) throws DeliveryFailed {
+    private void blame(Event event, String reason, String detail) throws DeliveryFailed {
         if (suspects.failed(event)) {
-            throw new DeliveryFailed(reason);
+            throw new DeliveryFailed(reason, detail);
         }
         String why = "The command for " + WorkState.name(event) + " ended with " + reason + ".";
         notStarted = new NotStarted(why, state.emptyClaims());
@@ -132,9 +182,7 @@ final class CommandHandler implements EventHandler, AutoCloseable {
     }
 
     /** The input is a private file without a name. Through a pipe, a command would take half a payload for the whole if this process died. */
-    private Process start(Event event) {
-        var builder = processes.builder(command).inheritIO();
-        environment.describe(event, builder.environment());
+    private Process start(Event event, ProcessBuilder builder) {
         File input = null;
         try {
             input = Files.createTempFile("keptlog-work-", null).toFile();

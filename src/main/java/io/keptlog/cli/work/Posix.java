@@ -4,10 +4,12 @@ package io.keptlog.cli.work;
 import static java.lang.foreign.ValueLayout.ADDRESS;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
 
+import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.Linker;
 import java.lang.foreign.MemorySegment;
 import java.lang.invoke.MethodHandle;
+import org.jspecify.annotations.Nullable;
 
 /** The calls for processes that Java does not offer. Only for POSIX systems. */
 final class Posix {
@@ -20,10 +22,12 @@ final class Posix {
     private static final MethodHandle GETPGID = function("getpgid", FunctionDescriptor.of(JAVA_INT, JAVA_INT));
     private static final MethodHandle WAITPID =
             function("waitpid", FunctionDescriptor.of(JAVA_INT, JAVA_INT, ADDRESS, JAVA_INT));
+    private static final MethodHandle PIPE = function("pipe", FunctionDescriptor.of(JAVA_INT, ADDRESS));
+    private static final MethodHandle CLOSE = function("close", FunctionDescriptor.of(JAVA_INT, JAVA_INT));
 
     private Posix() {}
 
-    @SuppressWarnings("restricted") // They get only numbers and a null pointer.
+    @SuppressWarnings("restricted") // They get only numbers, a null pointer, and room for two numbers.
     private static MethodHandle function(String name, FunctionDescriptor type) {
         Linker linker = Linker.nativeLinker();
         return linker.downcallHandle(linker.defaultLookup().findOrThrow(name), type);
@@ -46,6 +50,24 @@ final class Posix {
     static long groupOf(long pid) {
         try {
             return (int) GETPGID.invokeExact(Math.toIntExact(pid));
+        } catch (Throwable t) {
+            throw new IllegalStateException(t);
+        }
+    }
+
+    /** The descriptors for reading and for writing; null if the process has too many. Java passes neither on to a child. */
+    static int @Nullable [] pipe() {
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment ends = arena.allocate(JAVA_INT, 2);
+            return (int) PIPE.invokeExact(ends) == 0 ? ends.toArray(JAVA_INT) : null;
+        } catch (Throwable t) {
+            throw new IllegalStateException(t);
+        }
+    }
+
+    static void close(int descriptor) {
+        try {
+            var unused = (int) CLOSE.invokeExact(descriptor);
         } catch (Throwable t) {
             throw new IllegalStateException(t);
         }

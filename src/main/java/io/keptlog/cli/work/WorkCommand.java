@@ -84,6 +84,12 @@ public final class WorkCommand extends ServerCommand {
     private boolean noPrefetch;
 
     @Option(
+            names = "--no-detail",
+            description = "Give the command this worker's own standard error, and send none of it to the server."
+                    + " Default: the last 4 KiB go with a failure, and the job board shows them.")
+    private boolean noDetail;
+
+    @Option(
             names = "--timeout",
             paramLabel = "TIME",
             converter = Time.class,
@@ -148,7 +154,8 @@ public final class WorkCommand extends ServerCommand {
         Duration limit = Objects.requireNonNullElse(timeout, postTo == null ? COMMAND_TIMEOUT : POST_TIMEOUT);
         if (postTo == null) {
             Map<String, String> names = Map.of("STREAM", topic.stream(), "TOPIC", topic.topic(), "GROUP", group);
-            try (var handler = new CommandHandler(command, new EventEnvironment(names, keptVariables), limit, state)) {
+            try (var handler =
+                    new CommandHandler(command, new EventEnvironment(names, keptVariables), limit, !noDetail, state)) {
                 work(client, state, limit, handler, () -> handler.giveUpIfNothingRuns(untilEmpty));
             }
             return;

@@ -22,6 +22,7 @@ import io.keptlog.service.groups.ClaimService;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.service.groups.ClaimService.Receipt;
 import io.keptlog.service.groups.GroupOption;
+import io.keptlog.service.workers.WorkerRegistry;
 import io.swagger.v3.oas.annotations.Operation;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
@@ -54,6 +55,8 @@ class ClaimController {
 
     private final ClaimService claims;
     private final ClaimHandler handler;
+    private final WorkerRegistry workers;
+    private final FailureDetails details;
     private final AccessControl access;
     private final ResourceAccess resources;
     private final JsonMapper mapper;
@@ -61,11 +64,15 @@ class ClaimController {
     ClaimController(
             ClaimService claims,
             ClaimHandler handler,
+            WorkerRegistry workers,
+            FailureDetails details,
             AccessControl access,
             ResourceAccess resources,
             JsonMapper mapper) {
         this.claims = claims;
         this.handler = handler;
+        this.workers = workers;
+        this.details = details;
         this.access = access;
         this.resources = resources;
         this.mapper = mapper;
@@ -90,12 +97,10 @@ class ClaimController {
         GroupName group = group(request, AccessControl::pollMessages);
         List<Long> offsets = offsets(body(request, Ack.class, OFFSETS).offsets());
         int userId = access.caller().userId();
-        reply(
-                response,
-                claims.settle(
-                        group,
-                        variable(request, "claim_id"),
-                        token -> new ClaimCall.Acknowledge(userId, token, offsets)));
+        String claimId = variable(request, "claim_id");
+        Receipt receipt = claims.settle(group, claimId, token -> new ClaimCall.Acknowledge(userId, token, offsets));
+        workers.finished(claimId, receipt.settled().messages());
+        reply(response, receipt);
     }
 
     record Extend(@Nullable OptionText lease) {}
@@ -108,12 +113,10 @@ class ClaimController {
         OptionText lease = body(request, Extend.class, "lease").lease();
         Long leaseMillis = ClaimHandler.leaseMillis(lease == null ? null : lease.text());
         int userId = access.caller().userId();
-        reply(
-                response,
-                claims.settle(
-                        group,
-                        variable(request, "claim_id"),
-                        token -> new ClaimCall.Extend(userId, token, leaseMillis)));
+        String claimId = variable(request, "claim_id");
+        Receipt receipt = claims.settle(group, claimId, token -> new ClaimCall.Extend(userId, token, leaseMillis));
+        workers.extended(claimId, receipt.settled().leaseMillis());
+        reply(response, receipt);
     }
 
     record Release(
@@ -121,14 +124,15 @@ class ClaimController {
             @Nullable List<@Nullable Long> offsets,
             @Nullable OptionText delay,
             @Nullable OptionText minDelay,
-            @Nullable String reason) {}
+            @Nullable String reason,
+            @Nullable String detail) {}
 
     @Operation(hidden = true)
     @FastRoute
     @PostMapping("/claims/{claim_id}/release")
     void release(HttpServletRequest request, HttpServletResponse response) throws IOException {
         GroupName group = group(request, AccessControl::pollMessages);
-        Release body = body(request, Release.class, "outcome", OFFSETS, "delay", "min_delay", "reason");
+        Release body = body(request, Release.class, "outcome", OFFSETS, "delay", "min_delay", "reason", "detail");
         Outcome outcome = outcome(Objects.requireNonNullElse(body.outcome(), "retry"));
         List<Long> offsets = offsets(body.offsets());
         Long delayMillis = pauseMillis(body.delay(), "delay", outcome);
@@ -141,13 +145,18 @@ class ClaimController {
         }
         String reason = reason(body.reason(), response);
         int userId = access.caller().userId();
-        reply(
-                response,
-                claims.settle(
-                        group,
-                        variable(request, "claim_id"),
-                        token -> new ClaimCall.Release(
-                                userId, token, outcome, offsets, delayMillis, reason, minDelayMillis)));
+        String claimId = variable(request, "claim_id");
+        Receipt receipt = claims.settle(
+                group,
+                claimId,
+                token -> new ClaimCall.Release(userId, token, outcome, offsets, delayMillis, reason, minDelayMillis));
+        String detail = body.detail();
+        // A repeated release has no messages.
+        if (detail != null && !detail.isBlank() && receipt.settled().messages() > 0) {
+            details.keep(group, claimId, offsets, reason, detail, response);
+        }
+        workers.finished(claimId, receipt.settled().messages());
+        reply(response, receipt);
     }
 
     private static @Nullable Long pauseMillis(@Nullable OptionText sent, String member, Outcome outcome) {

@@ -37,18 +37,22 @@ import io.keptlog.service.groups.ClaimService.Claimed;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.service.groups.ClaimService.Receipt;
 import io.keptlog.service.groups.GroupOption;
+import io.keptlog.service.workers.WorkerRegistry;
+import io.keptlog.service.workers.WorkerService;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.http.HttpHeaders;
 import org.springframework.http.MediaType;
 import org.springframework.stereotype.Component;
 import org.springframework.web.HttpMediaTypeNotAcceptableException;
@@ -70,6 +74,8 @@ class ClaimHandler {
     private static final int GAPS_IN_HEADERS_MAX = 8;
 
     private final ClaimService claims;
+    private final WorkerService workers;
+    private final WorkerRegistry registry;
     private final AccessControl access;
     private final ResourceAccess resources;
     private final RequestBudget budget;
@@ -79,6 +85,8 @@ class ClaimHandler {
 
     ClaimHandler(
             ClaimService claims,
+            WorkerService workers,
+            WorkerRegistry registry,
             AccessControl access,
             ResourceAccess resources,
             RequestBudget budget,
@@ -87,6 +95,8 @@ class ClaimHandler {
             ServiceObserver observer) {
         this.observer = observer;
         this.claims = claims;
+        this.workers = workers;
+        this.registry = registry;
         this.access = access;
         this.resources = resources;
         this.budget = budget;
@@ -118,7 +128,11 @@ class ClaimHandler {
         boolean exactBytes = ReadEventsHandler.exactBytes(request.getParameter("payload"));
         ClaimRequest wanted = claimRequest(group, raw, request);
         acknowledge(wanted, request.getParameter("ack"), response);
-        Claimed claimed = await(wanted, request, response);
+        var worker = new WorkerRegistry.Worker(
+                wanted.userId(),
+                request.getRemoteAddr(),
+                Objects.requireNonNullElse(request.getHeader(HttpHeaders.USER_AGENT), ""));
+        Claimed claimed = workers.claiming(group, worker, () -> await(wanted, request, response));
         if (claimed == null) {
             response.setStatus(HttpServletResponse.SC_NO_CONTENT);
             return;
@@ -153,6 +167,7 @@ class ClaimHandler {
         if (claimId != null && !claimId.isEmpty()) {
             Receipt receipt = claims.settle(
                     wanted.name(), claimId, token -> new ClaimCall.Acknowledge(wanted.userId(), token, null));
+            registry.finished(claimId, Integer.MAX_VALUE);
             ReplyHeader.ACK.set(response, ReceiptReply.of(receipt).header());
         }
     }

@@ -56,6 +56,10 @@ public enum Warning {
             "The key or the content type of a claimed message has more than 1 KiB, so its header was left out. Claim as JSON to"
                     + " get it."),
     REASON_CUT("The reason of a release has more than 255 bytes. Only its beginning was kept."),
+    DETAIL_CUT("The detail of a release has more than 8 KiB. Only its beginning and its end were kept."),
+    DETAIL_NOT_KEPT(
+            "The messages were released, but their detail was not kept: the disk is nearly full, or the release has no `offsets` and"
+                    + " this server does not remember the claim."),
     JOBS_HELD(
             "A retry chose held jobs, which cannot pass the earlier job of their key. Retry or skip that one, and they follow."),
     GROUP_PAUSED("Jobs were retried in a paused group. They come when the group is resumed.");

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import io.keptlog.client.internal.Answer;
 import io.keptlog.client.internal.Request;
 import io.keptlog.client.internal.Retry;
@@ -19,9 +17,7 @@ import tools.jackson.databind.JsonNode;
 final class Claim {
     private static final String DELAY = "delay";
     private static final String MIN_DELAY = "min_delay";
-    private static final int REASON_MAX_BYTES = 255;
-    /** Causes can form a cycle. */
-    private static final int CAUSES_MAX = 100;
+    private static final String DETAIL = "detail";
     /** The server refuses a longer delay, and the event would come again when its lease ends. */
     private static final Duration DELAY_MAX = Duration.ofDays(30);
     /** The server remembers a finished claim for this long. */
@@ -73,7 +69,11 @@ final class Claim {
     void fail(List<Event> failed, Throwable failure) throws InterruptedException {
         Map<String, Object> body = new HashMap<>();
         body.put("outcome", failure instanceof RejectException ? "reject" : "retry");
-        body.put("reason", shortened(reason(failure)));
+        body.put("reason", FailureText.reason(failure));
+        String detail = FailureText.detail(failure);
+        if (!detail.isEmpty()) {
+            body.put(DETAIL, detail);
+        }
         if (failure instanceof RetryException retry) {
             body.put(retry.keepsBackoff() ? MIN_DELAY : DELAY, text(retry.delay()));
         } else if (failure instanceof ReturnException returned) {
@@ -92,31 +92,6 @@ final class Claim {
         return Math.min(delay.toMillis(), DELAY_MAX.toMillis()) + "ms";
     }
 
-    /** The handler's own words, or else the root cause and then the exception around it: the server keeps only the beginning. */
-    private static String reason(Throwable failure) {
-        boolean chosen = failure instanceof RejectException
-                || failure instanceof RetryException
-                || failure instanceof ReturnException;
-        if (chosen && failure.getMessage() != null) {
-            return failure.getMessage();
-        }
-        Throwable root = failure;
-        for (int depth = 0; depth < CAUSES_MAX && root.getCause() != null; depth++) {
-            root = root.getCause();
-        }
-        return root.equals(failure) ? failure.toString() : root + " (in " + failure + ")";
-    }
-
-    private static String shortened(String reason) {
-        byte[] bytes = reason.getBytes(UTF_8);
-        int end = Math.min(bytes.length, REASON_MAX_BYTES);
-        // Not inside a character.
-        while (end < bytes.length && (bytes[end] & 0xC0) == 0x80) {
-            end--;
-        }
-        return new String(bytes, 0, end, UTF_8);
-    }
-
     private void settle(String call, List<Event> settled, Map<String, Object> members, boolean reportsExpiry)
             throws InterruptedException {
         if (settled.isEmpty()) {
@@ -128,9 +103,12 @@ final class Claim {
         try {
             var unused = Retry.run(Retry.within(SETTLE_MAX), isRetry -> context.send(request));
         } catch (IOException e) {
-            if (e instanceof ServerRefused refused
-                    && refused.status() == HttpURLConnection.HTTP_BAD_REQUEST
-                    && body.containsKey(MIN_DELAY)) {
+            boolean mayBeOlder = e instanceof ServerRefused bad && bad.status() == HttpURLConnection.HTTP_BAD_REQUEST;
+            boolean isTooLarge =
+                    e instanceof ServerRefused large && large.status() == HttpURLConnection.HTTP_ENTITY_TOO_LARGE;
+            if ((mayBeOlder || isTooLarge) && body.remove(DETAIL) != null) {
+                settle(call, settled, body, reportsExpiry);
+            } else if (mayBeOlder && body.containsKey(MIN_DELAY)) {
                 // A server before 0.2.0.
                 body.put(DELAY, body.remove(MIN_DELAY));
                 settle(call, settled, body, reportsExpiry);

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.ObjIntConsumer;
+import java.util.stream.Stream;
 import org.apache.hc.core5.http.ClassicHttpRequest;
 import org.apache.hc.core5.http.ClassicHttpResponse;
 import org.apache.hc.core5.http.Header;
@@ -21,6 +22,17 @@ import org.jspecify.annotations.Nullable;
 
 /** Converts between this package's requests and answers and those of HttpCore. */
 final class HttpMessages {
+    /** Names the process, so that the server's list of workers can tell it from others at the same address. */
+    private static final String USER_AGENT =
+            "keptlog-java (pid " + ProcessHandle.current().pid()
+                    + Stream.of("HOSTNAME", "COMPUTERNAME")
+                            .map(System::getenv)
+                            .filter(host -> host != null && host.matches("[A-Za-z0-9._-]{1,64}"))
+                            .findFirst()
+                            .map(host -> " on " + host)
+                            .orElse("")
+                    + ")";
+
     private static final int BODY_BYTES_MAX = Integer.MAX_VALUE - 8;
     /** Beyond this, memory grows with the bytes that arrive, whatever length a response declares. */
     private static final int TRUSTED_BYTES = 8 << 20;
@@ -43,7 +55,7 @@ final class HttpMessages {
                 : URI.create(request.path()).toASCIIString();
         var head = new BasicClassicHttpRequest(request.method(), null, null, beforePath + path);
         head.addHeader("Host", host);
-        head.addHeader("User-Agent", "keptlog-java");
+        head.addHeader("User-Agent", USER_AGENT);
         if (authorization != null) {
             add(head, "Authorization", authorization);
         }

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.workers;
+
+import io.keptlog.domain.Deadline;
+import io.keptlog.storage.ScratchFiles;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * The newest failures of each group, in a fixed amount of space. When that is full, the group with the most loses its oldest file. There is no
+ * index, so a failure takes no heap: a search reads the group's files, newest first. Thread-safe.
+ */
+public final class FailureLog {
+    /** Bounds the work of a search. */
+    private static final long GROUP_MAX_BYTES = 16 << 20;
+
+    private static final int FILE_MAX_BYTES = 64 << 10;
+    /** A file takes at least a block, so this also limits their number. */
+    private static final int FILE_MIN_BYTES = 4 << 10;
+
+    private static final Duration AGE_MAX = Duration.ofDays(30);
+    private static final Duration LOCK_WAIT = Duration.ofSeconds(2);
+    /** The group, and the Unix time in milliseconds of the file's first record. */
+    private static final Pattern NAME = Pattern.compile("(.+)\\.(\\d{1,18})");
+
+    private final ScratchFiles files;
+    private final long maxBytes;
+    private final ReentrantLock lock = new ReentrantLock();
+    private final Map<String, Group> groups = new HashMap<>();
+    private long totalBytes;
+    private boolean isLoaded;
+
+    private static final class Group {
+        final String name;
+        /** By the number in the file's name. */
+        final TreeMap<Long, Long> sizes = new TreeMap<>();
+
+        long bytes;
+        /** False if the newest file may end in a torn record, behind which no reader would look. */
+        boolean mayAppend;
+
+        Group(String name) {
+            this.name = name;
+        }
+
+        String file(long number) {
+            return name + "." + number;
+        }
+    }
+
+    public FailureLog(ScratchFiles files, long maxBytes) {
+        this.files = files;
+        this.maxBytes = maxBytes;
+    }
+
+    /** @param groupName a part of a file's name */
+    void add(String groupName, int partitionId, long incarnation, long[] offsets, Failure failure) throws IOException {
+        byte[] record = FailureCodec.encode(partitionId, incarnation, offsets, failure);
+        lockAndLoad();
+        try {
+            Group group = groups.computeIfAbsent(groupName, Group::new);
+            Map.Entry<Long, Long> last = group.sizes.lastEntry();
+            long number = last == null ? failure.timeMillis() : Math.max(failure.timeMillis(), last.getKey() + 1);
+            boolean continues = last != null
+                    && group.mayAppend
+                    && last.getValue() + record.length <= FILE_MAX_BYTES
+                    && number - last.getKey() < Duration.ofDays(1).toMillis();
+            if (last != null && continues) {
+                number = last.getKey();
+            }
+            group.mayAppend = false;
+            try {
+                files.append(group.file(number), record);
+            } catch (IOException e) {
+                // Otherwise each attempt on a full disk would count as a file, and push out what is kept.
+                if (!continues) {
+                    groups.values().removeIf(empty -> empty.sizes.isEmpty());
+                    files.delete(group.file(number));
+                }
+                throw e;
+            }
+            group.mayAppend = true;
+            resize(group, number, group.sizes.getOrDefault(number, 0L) + record.length);
+            makeRoom(group);
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    private void resize(Group group, long number, long size) {
+        Long before = size < 0 ? group.sizes.remove(number) : group.sizes.put(number, size);
+        long growth = (size < 0 ? 0 : Math.max(FILE_MIN_BYTES, size))
+                - (before == null ? 0 : Math.max(FILE_MIN_BYTES, before));
+        group.bytes += growth;
+        totalBytes += growth;
+    }
+
+    private void makeRoom(Group written) throws IOException {
+        while (written.bytes > GROUP_MAX_BYTES) {
+            deleteOldest(written);
+        }
+        while (totalBytes > maxBytes) {
+            deleteOldest(Collections.max(groups.values(), Comparator.comparingLong(group -> group.bytes)));
+        }
+    }
+
+    private void deleteOldest(Group group) throws IOException {
+        long number = group.sizes.firstKey();
+        files.delete(group.file(number));
+        resize(group, number, -1);
+        if (group.sizes.isEmpty()) {
+            groups.remove(group.name);
+        }
+    }
+
+    /** Newest first. */
+    List<Failure> find(String groupName, int partitionId, long incarnation, long offset, int limit) throws IOException {
+        List<String> names;
+        lockAndLoad();
+        try {
+            Group group = groups.get(groupName);
+            names = group == null
+                    ? List.of()
+                    : group.sizes.descendingKeySet().stream().map(group::file).toList();
+        } finally {
+            lock.unlock();
+        }
+        List<Failure> found = new ArrayList<>();
+        for (int i = 0; i < names.size() && found.size() < limit; i++) {
+            found.addAll(FailureCodec.find(files.read(names.get(i)), partitionId, incarnation, offset)
+                    .reversed());
+        }
+        return List.copyOf(found.subList(0, Math.min(limit, found.size())));
+    }
+
+    /** Deletes old files, and those of groups that are gone. A detail can contain parts of a message. */
+    void cleanUp(Predicate<String> isGone, long nowMillis) throws IOException {
+        lockAndLoad();
+        try {
+            for (Group group : List.copyOf(groups.values())) {
+                long keepFrom = isGone.test(group.name) ? Long.MAX_VALUE : nowMillis - AGE_MAX.toMillis();
+                while (!group.sizes.isEmpty() && group.sizes.firstKey() < keepFrom) {
+                    deleteOldest(group);
+                }
+            }
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Holds the lock unless it throws. */
+    private void lockAndLoad() throws IOException {
+        if (!Deadline.in(LOCK_WAIT).tryLock(lock)) {
+            throw new IOException("the disk is slow");
+        }
+        try {
+            if (!isLoaded) {
+                files.sizes().forEach((name, size) -> {
+                    Matcher parts = NAME.matcher(name);
+                    if (parts.matches()) {
+                        resize(
+                                groups.computeIfAbsent(parts.group(1), Group::new),
+                                Long.parseLong(parts.group(2)),
+                                size);
+                    }
+                });
+                isLoaded = true;
+            }
+        } finally {
+            if (!isLoaded) {
+                lock.unlock();
+            }
+        }
+    }
+}
