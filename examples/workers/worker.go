@@ -1,49 +1,87 @@
 // SPDX-License-Identifier: Apache-2.0
-// Bills the orders of a consumer group. Usage: KEPTLOG_CLIENT_TOKEN=kpt_... go run worker.go GROUP_URL
+// Bills the orders of a consumer group. Usage: go build worker.go && KEPTLOG_CLIENT_TOKEN=kpt_... ./worker GROUP_URL
 package main
 
 import (
+	"bytes"
+	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"io"
 	"log"
 	"net/http"
 	"os"
-	"strings"
+	"os/signal"
+	"syscall"
 	"time"
 )
 
-// post repeats a request until the server has decided, and says whether it has read a reply. 409 means that the claim has expired.
-func post(path, body string, into any) bool {
-	group := strings.Replace(os.Args[1], "://", "://worker:"+os.Getenv("KEPTLOG_CLIENT_TOKEN")+"@", 1)
-	for client := (&http.Client{Timeout: 30 * time.Second}); ; time.Sleep(time.Second) {
-		reply, err := client.Post(group+path, "application/json", strings.NewReader(body))
+// bill is where your work goes. After a crash, the same event can come again.
+func bill(data json.RawMessage) error {
+	var job struct{ Order, Seconds int }
+	if json.Unmarshal(data, &job) != nil || job.Order == 0 {
+		return errors.New("not an order")
+	}
+	time.Sleep(time.Duration(job.Seconds) * time.Second)
+	log.Println("billed order", job.Order)
+	return nil
+}
+
+// post repeats a request until the server has decided, or until is done. It returns nil for no content, and for a claim that has expired.
+func post(until context.Context, path string, body []byte) []byte {
+	for client := (&http.Client{Timeout: 10 * time.Second}); until.Err() == nil; time.Sleep(time.Second) {
+		request, err := http.NewRequest("POST", os.Args[1]+path, bytes.NewReader(body))
+		if err != nil {
+			log.Fatal(err)
+		}
+		request.Header.Set("Authorization", "Bearer "+os.Getenv("KEPTLOG_CLIENT_TOKEN"))
+		reply, err := client.Do(request)
 		if err != nil {
 			log.Print(err)
 			continue
 		}
 		text, err := io.ReadAll(reply.Body)
 		reply.Body.Close()
-		if status := reply.StatusCode; status < 300 || status == 409 {
-			return status == 200 && err == nil && json.Unmarshal(text, into) == nil
-		} else if log.Println(status, string(text)); status < 500 && status != 429 {
+		if status := reply.StatusCode; status == 200 && err == nil {
+			return text
+		} else if status == 204 || status == 409 {
+			return nil
+		} else if log.Println(status, string(text)); err == nil && status < 500 && status != 429 {
 			os.Exit(1)
 		}
+	}
+	return nil
+}
+
+// extend keeps the job from going to another worker while this one is busy with it.
+func extend(until context.Context, path string, lease time.Duration) {
+	for time.Sleep(lease / 3); post(until, path+"/extend", nil) != nil; {
+		time.Sleep(lease / 3)
 	}
 }
 
 func main() {
-	for {
+	forever := context.Background()
+	stopping, _ := signal.NotifyContext(forever, syscall.SIGTERM, os.Interrupt)
+	// A signal lets the claim and its job finish, so the wait is shorter than the 10 s that Docker allows.
+	for stopping.Err() == nil {
 		var claim struct {
-			ID     string `json:"claim_id"`
-			Events []struct{ Data any }
+			ID      string `json:"claim_id"`
+			LeaseMs int64  `json:"lease_ms"`
+			Events  []struct{ Data json.RawMessage }
 		}
-		if !post("/claims?wait=20s", "", &claim) || len(claim.Events) == 0 {
+		if json.Unmarshal(post(stopping, "/claims?wait=5s", nil), &claim) != nil || len(claim.Events) == 0 {
 			continue
-		} else if job, _ := claim.Events[0].Data.(map[string]any); job["order"] == nil {
-			post("/claims/"+claim.ID+"/release", `{"reason": "not an order"}`, new(any))
-		} else {
-			log.Println("billed order", job["order"]) // Your work goes here. After a crash, the same event can come again.
-			post("/claims/"+claim.ID+"/ack", "", new(any))
 		}
+		busy, finish := context.WithCancel(forever)
+		go extend(busy, "/claims/"+claim.ID, time.Duration(claim.LeaseMs)*time.Millisecond)
+		if err := bill(claim.Events[0].Data); err != nil {
+			reason, _ := json.Marshal(map[string]string{"reason": fmt.Sprintf("%.255s", err)})
+			post(forever, "/claims/"+claim.ID+"/release", reason)
+		} else {
+			post(forever, "/claims/"+claim.ID+"/ack", nil)
+		}
+		finish()
 	}
 }

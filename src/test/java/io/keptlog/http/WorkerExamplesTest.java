@@ -8,9 +8,9 @@ import io.keptlog.system.harness.Background;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.Shell;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
@@ -36,10 +36,10 @@ class WorkerExamplesTest {
 
     @ParameterizedTest
     @CsvSource({"python3,worker.py", "node,worker.mjs", "go,worker.go"})
-    void aWorkerAcknowledgesOrdersAndReleasesTheRest(String language, String file) throws IOException {
+    void aWorkerKeepsALongJobFinishesItAtSigtermAndReleasesWhatFails(String language, String file) throws Exception {
         assumeTrue(Shell.has(language), "skipped: " + language + " is not installed");
         Path program = Path.of("examples/workers", file).toAbsolutePath();
-        assertThat(Files.readAllLines(program)).hasSizeLessThan(50);
+        assertThat(Files.readAllLines(program)).hasSizeLessThan(100);
         if (language.equals("go")) {
             Path built = directory.resolve("worker");
             Shell.run("go", "build", "-o", built.toString(), program.toString());
@@ -49,7 +49,7 @@ class WorkerExamplesTest {
         String group = topic + "/consumer-groups/billing";
         root.post(
                         topic + "/consumer-groups",
-                        "{'name': 'billing', 'options': {'max_deliveries': 2, 'backoff': '10ms'}}")
+                        "{'name': 'billing', 'options': {'max_deliveries': 2, 'backoff': '10ms', 'lease': '3s'}}")
                 .expect(200);
         String token = root.as(root.newUser("{'global': {'poll_messages': true}}"), "a word")
                 .post("/personal-access-tokens", "{'name': 'worker'}")
@@ -63,6 +63,14 @@ class WorkerExamplesTest {
             worker.await("all but the blocked key", () -> root.get(group).number("/lag_messages") == 2);
             assertThat(BILLED.matcher(worker.output()).results().map(found -> found.group(1)))
                     .containsExactly("1", "3");
+
+            send(topic, "c5", "{\"order\": 4, \"seconds\": 5}");
+            worker.await("the long job", () -> root.get(group).number("/claimed") == 1);
+            var rival = CompletableFuture.supplyAsync(() -> root.post(group + "/claims?wait=4500ms", ""));
+            assertThat(worker.stop()).as(worker.output()).isZero();
+            rival.join().expect(204);
+            assertThat(worker.output()).containsOnlyOnce("billed order 4");
+            root.get(group).has("/done", 3).has("/failed", 2);
         }
         Reply state = root.get(group).has("/blocked_messages/0/offset", 1).has("/blocked_messages/0/delivery_count", 2);
         assertThat(state.text("/blocked_messages/0/reason")).containsAnyOf("not an order", "KeyError");

@@ -49,6 +49,13 @@ public final class Background implements AutoCloseable {
         }
     }
 
+    /** Sends SIGTERM, and returns the exit code. */
+    public int stop() throws InterruptedException {
+        process.destroy();
+        assertThat(process.waitFor(DEADLINE)).as("ended after SIGTERM").isTrue();
+        return process.exitValue();
+    }
+
     @Override
     public void close() {
         process.destroyForcibly().onExit().join();
