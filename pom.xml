@@ -923,7 +923,10 @@
                 </goals>
                 <configuration>
                   <pom>clients/pom.xml</pom>
+                  <!-- The plugin warns about a build in place. -->
+                  <cloneProjectsTo>${project.build.directory}/clients</cloneProjectsTo>
                   <goals>
+                    <goal>clean</goal>
                     <goal>install</goal>
                   </goals>
                   <properties>

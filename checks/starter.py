@@ -7,6 +7,7 @@
 
 The service keeps its orders in PostgreSQL. While they flow, one run kills the server, and the service between its commits and their sends; the other
 kills a broker of a cluster. Each committed order must be stored exactly once and charged, no other may be, and only unpaid ones may keep a reminder.
+The first run also has examples/spring-boot-3, where the client must work and the starter must say what it needs.
 Build the jar before: mvn -DskipTests package. Needs Python 3.10, PostgreSQL's programs and about 3 GB of memory.
 After a failure, the logs stay in the directory it names.
 """
@@ -35,6 +36,7 @@ JAR = TOP / "target/keptlog.jar"
 WAIT_SECONDS = 300
 ROUND = 42
 QUICK = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
+JAVA = str(Path(os.environ["JAVA_HOME"], "bin/java")) if os.environ.get("JAVA_HOME") else "java"
 USER, PASSWORD = "root", "starter-check"
 CLEAN = {name: value for name, value in os.environ.items() if not name.startswith(("KEPTLOG_", "IGGY_"))}
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -185,11 +187,10 @@ class Shop(contextlib.ExitStack):
         self.ordered = 0
 
     def start(self) -> None:
-        java = str(Path(os.environ["JAVA_HOME"], "bin/java")) if os.environ.get("JAVA_HOME") else "java"
         variables = {"KEPTLOG_CLIENT_URL": ",".join(self.urls), "KEPTLOG_CLIENT_USERNAME": USER, "KEPTLOG_CLIENT_PASSWORD": PASSWORD,
                      "SPRING_DATASOURCE_URL": f"jdbc:postgresql://127.0.0.1:{self.database.port}/{self.database.name}",
                      "SPRING_DATASOURCE_USERNAME": "shop"}
-        command = [java, *QUICK, "-jar", str(self.project / "target/orders-1.jar"), "--remind-after=1h", "--stale-after=5s"]
+        command = [JAVA, *QUICK, "-jar", str(self.project / "target/orders-1.jar"), "--remind-after=1h", "--stale-after=5s"]
         self.runs.append(self.enter_context(Program(command, self.project.parent / f"orders-{self.database.name}-{len(self.runs)}.log", variables)))
 
     def said(self, what: str) -> set[int]:
@@ -240,6 +241,22 @@ def free_port(first: int) -> int:
     raise OSError(f"No port from {first} to {first + 999} is free.")
 
 
+def use_spring_boot_3(outside: Path, url: str) -> None:
+    variables = {"KEPTLOG_CLIENT_URL": url, "KEPTLOG_CLIENT_USERNAME": USER, "KEPTLOG_CLIENT_PASSWORD": PASSWORD}
+    project = Path(shutil.copytree(TOP / "examples/spring-boot-3", outside / "shipping", ignore=shutil.ignore_patterns("target")))
+    command = [JAVA, *QUICK, "-jar", str(project / "target/shipping-1.jar")]
+    maven(project, "package", "-Dmaven.test.skip")
+    with Program(command, outside / "shipping.log", variables) as service:
+        service.wait("the order to be shipped", lambda: service.find("^shipped: 17"))
+
+    pom = project / "pom.xml"
+    pom.write_text(pom.read_text().replace(">keptlog-client<", ">keptlog-spring-boot-starter<"))
+    maven(project, "package", "-Dmaven.test.skip")
+    with Program(command, outside / "shipping-with-the-starter.log", variables) as service:
+        service.process.wait(WAIT_SECONDS)
+        require(service.find("^keptlog-spring-boot-starter needs Spring Boot 4"), f"The starter does not say what it needs in {service.log}.")
+
+
 def kill_the_server_and_the_service(project: Path, databases: Database) -> None:
     port = free_port(31_000)
     url = f"http://127.0.0.1:{port}"
@@ -267,6 +284,7 @@ def kill_the_server_and_the_service(project: Path, databases: Database) -> None:
         shop.order(until="committed: order")
         start("server-2.log")
         shop.verify(url)
+        use_spring_boot_3(project.parent, url)
 
 
 def kill_a_broker(project: Path, databases: Database) -> None:

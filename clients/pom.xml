@@ -170,6 +170,10 @@
 
   <profiles>
     <profile>
+      <!-- The server's build passes its own profile on, and Maven would warn that this one has no such profile. -->
+      <id>clients</id>
+    </profile>
+    <profile>
       <!-- As in the server's pom.xml, -DskipTests also leaves out the linters. -->
       <id>without-tests</id>
       <activation>

@@ -6,10 +6,12 @@ import io.keptlog.client.JobFilter;
 import io.keptlog.client.KeptlogClient;
 import io.keptlog.spring.KeptlogListener;
 import io.keptlog.spring.KeptlogTemplate;
+import jakarta.validation.Valid;
 import java.time.Duration;
 import java.time.Instant;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.jdbc.core.simple.JdbcClient;
+import org.springframework.messaging.handler.annotation.Header;
 import org.springframework.stereotype.Service;
 import shop.Orders.OrderPaid;
 import shop.Orders.OrderPlaced;
@@ -31,12 +33,13 @@ class Billing {
         this.remindAfter = remindAfter;
     }
 
+    /** An order without items is not valid, so it becomes a dead letter. */
     @KeptlogListener(stream = "shop", topic = "customer-orders", group = "billing", concurrency = "4", lease = "5s")
-    void charge(OrderPlaced order) {
+    void charge(@Valid OrderPlaced order, @Header String currency) {
         database.sql("insert into charges values (?) on conflict do nothing").param(order.id()).update();
         var reminder = keptlog.toMessage(new Reminder(order.id())).withDeliverAt(Instant.now().plus(remindAfter));
         keptlog.send("shop", "reminders", Long.toString(order.id()), reminder).join();
-        System.out.println("charged: " + order.id());
+        System.out.println("charged: " + order.id() + " in " + currency);
     }
 
     @KeptlogListener(stream = "shop", topic = "customer-orders", group = "billing")

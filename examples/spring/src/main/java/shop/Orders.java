@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package shop;
 
+import jakarta.validation.constraints.Positive;
 import org.springframework.context.ApplicationEventPublisher;
 import org.springframework.jdbc.core.simple.JdbcClient;
 import org.springframework.modulith.events.Externalized;
@@ -11,7 +12,7 @@ import org.springframework.transaction.annotation.Transactional;
 @Service
 class Orders {
     @Externalized("shop/customer-orders::#{id}")
-    record OrderPlaced(long id, int quantity) {}
+    record OrderPlaced(long id, @Positive int quantity) {}
 
     @Externalized("shop/customer-orders::#{id}")
     record OrderPaid(long id) {}

@@ -8,6 +8,7 @@ import java.util.Scanner;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.context.annotation.Bean;
+import org.springframework.modulith.events.EventExternalizationConfiguration;
 import org.springframework.modulith.events.FailedEventPublications;
 import org.springframework.modulith.events.ResubmissionOptions;
 import org.springframework.scheduling.annotation.EnableScheduling;
@@ -49,6 +50,15 @@ public class Shop {
     @Bean
     KeptlogTopic remindersTopic() {
         return KeptlogTopic.of("shop", "reminders").withGroup("mail", Map.of());
+    }
+
+    /** Only an application that adds headers to its events needs this bean. */
+    @Bean
+    static EventExternalizationConfiguration externalization() {
+        return EventExternalizationConfiguration.externalizing()
+                .select(EventExternalizationConfiguration.annotatedAsExternalized())
+                .headers(Orders.OrderPlaced.class, order -> Map.of("currency", "EUR"))
+                .build();
     }
 
     /** Every instance may do this, because Keptlog stores a repeated publication once. */
