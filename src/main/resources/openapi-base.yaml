@@ -234,7 +234,8 @@ paths:
       description: >-
         Needs poll_messages. Reads all partitions, each in its own order. Send the reply's cursor with the next read. With Accept:
         application/x-ndjson, each line is an event or {"gap": …}. With Accept: text/event-stream, the reply follows the topic, and its ids are cursors;
-        its named events are cursor, gap, heartbeat and end. Long replies are compressed if Accept-Encoding allows gzip. Unknown parameters are refused.
+        its named events are cursor, gap, heartbeat and end. Long replies are compressed if Accept-Encoding allows gzip.
+        Unknown parameters are refused; an event stream and a read link ignore those that resemble no known one.
       parameters:
         - name: from
           in: query
@@ -260,6 +261,7 @@ paths:
           description: persisted returns only events that survive a power failure.
           schema: {type: string, enum: [topic, persisted]}
         - {name: payload, in: query, description: base64 gives the exact bytes of every payload., schema: {type: string, enum: [base64]}}
+        - {name: lastEventId, in: query, description: "The same as the header Last-Event-ID, which takes precedence, for polyfills of EventSource. It may also be named evs_last_event_id.", schema: {type: string}}
         - {name: Last-Event-ID, in: header, description: A cursor. It takes precedence over the query., schema: {type: string}}
       responses:
         "200":
@@ -455,6 +457,7 @@ paths:
             The id of the last event that this reader received. The stream or poll continues after it, whatever kind and value say. Browsers
             send this header automatically.
           schema: {type: string}
+        - {name: lastEventId, in: query, description: "The same as the header Last-Event-ID, which takes precedence, for polyfills of EventSource. It may also be named evs_last_event_id.", schema: {type: string}}
         - {name: with_event, in: query, description: Whether messages in JSON get the member event. Default false., schema: {type: boolean}}
       responses:
         "200":

@@ -9,6 +9,7 @@ import io.keptlog.system.harness.RawSocket;
 import io.keptlog.system.harness.Reply;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -83,6 +84,51 @@ class ReadLinkTest extends EventsFixture {
         try (EventStream stream = EventStream.open(port, link, "Last-Event-ID: " + id)) {
             assertThat(next(stream, "message").data()).contains("\"two\"");
         }
+    }
+
+    /** The queries are those of event-source-polyfill (old and new), eventsource-polyfill, reconnecting-eventsource and jQuery. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "lastEventId=%s",
+                "lastEventId=%s&r=4711",
+                "evs_buffer_size_limit=262144&evs_preamble=2056&evs_last_event_id=%s",
+                "lastEventId=%s&_=1796032800000&t=1&nocache=1"
+            })
+    void aPolyfillResumesByItsQuery(String query) {
+        send("", "text/plain", "one").expect(201);
+        send("", "text/plain", "two").expect(201);
+        String link = link(root, "1h");
+        for (String path : List.of(link, topic + "/events", topic + "/messages")) {
+            String id;
+            try (EventStream stream = EventStream.open(port, path + "?" + query.formatted(""), RawSocket.ROOT)
+                    .expectOk()) {
+                id = path.endsWith("/messages")
+                        ? next(stream, "message").id()
+                        : get(link + "?limit=1").text("/cursor");
+            }
+            try (EventStream stream = EventStream.open(port, path + "?" + query.formatted(id), RawSocket.ROOT)
+                    .expectOk()) {
+                assertThat(next(stream, "message").data()).as(path).containsAnyOf("\"two\"", "\"dHdv\"");
+            }
+        }
+    }
+
+    /** A polyfill that wraps the browser's EventSource leaves an old id in the URL, which the browser opens again by itself. */
+    @Test
+    void theHeaderWinsOverTheQueryAndOnlyMistakesAreRefused() {
+        List.of("one", "two", "three").forEach(text -> send("", "text/plain", text).expect(201));
+        String link = link(root, "1h");
+        String first = get(link + "?limit=1").text("/cursor");
+        String second = get(link + "?limit=2").text("/cursor");
+
+        RawSocket.send(port, "GET", link + "?lastEventId=" + first, "", "Last-Event-ID: " + second)
+                .has("/events/0/text", "three");
+        get(link + "?cursor=" + first + "&lastEventId=" + second).has("/events/0/text", "three");
+        assertThat(get(link + "?_=1").expect(200).header("Keptlog-Warning")).startsWith("ignored");
+        assertThat(get(link + "?Last-Event-ID=" + first).refused(400).text()).contains("'lastEventId'");
+        assertThat(get(link + "?form=now").refused(400).text()).contains("'from'");
+        root.get(topic + "/events?_=1").refused(400);
     }
 
     @Test

@@ -43,6 +43,14 @@ public final class Extras {
      * @param headers in any case; one that ends with a hyphen stands for all that begin with it
      */
     public record Known(Set<String> parameters, List<String> headers) {
+        /** For a route that cannot tell whether an extra asks for what takes effect anyway. */
+        public List<Setting> settings() {
+            return Stream.concat(
+                            parameters.stream().sorted().map(p -> unknownEffect(p, PARAMETER)),
+                            headers.stream().map(h -> unknownEffect(h, HEADER)))
+                    .toList();
+        }
+
         private boolean hasHeader(String name) {
             for (String header : headers) {
                 if (header.endsWith("-") ? startsWith(name, header) : name.equalsIgnoreCase(header)) {
@@ -97,11 +105,7 @@ public final class Extras {
      */
     public static void refuseAll(HttpServletRequest request, Known known) {
         forEach(request, known, (kind, name, value) -> {
-            List<Setting> all = Stream.concat(
-                            known.parameters.stream().sorted().map(p -> unknownEffect(p, PARAMETER)),
-                            known.headers.stream().map(h -> unknownEffect(h, HEADER)))
-                    .toList();
-            Setting meant = Setting.meant(name, all);
+            Setting meant = Setting.meant(name, known.settings());
             String allowed = String.join(", ", kind.equals(HEADER) ? known.headers : new TreeSet<>(known.parameters));
             throw refusal(
                     kind,

@@ -32,7 +32,7 @@ enum PollExtras {
 
     PollExtras(String... own) {
         Set<String> parameters = Stream.concat(
-                        Stream.of(own),
+                        Stream.concat(Stream.of(own), EventId.PARAMETERS.stream()),
                         Stream.of(
                                 "consumer_id",
                                 "consumer_kind",

@@ -223,8 +223,8 @@ public class PollHandler {
         var start = new PollStart(kind, kind == PollStart.Kind.LAST ? count : value);
         long epoch = epoch(request.getParameter("epoch"), "epoch");
         // Browsers send this by themselves when they open the same URL again.
-        String last = request.getHeader(EventId.HEADER);
-        if (last != null && !last.isEmpty()) {
+        String last = EventId.last(request);
+        if (last != null) {
             int mark = last.indexOf('@');
             start = EventId.parse(mark < 0 ? last : last.substring(0, mark));
             epoch = mark < 0 ? epoch : epoch(last.substring(mark + 1), EventId.HEADER);
@@ -342,7 +342,7 @@ public class PollHandler {
     }
 
     private static boolean idsWithEpoch(HttpServletRequest request) {
-        String last = request.getHeader(EventId.HEADER);
+        String last = EventId.last(request);
         return switch (Objects.requireNonNullElse(request.getParameter("ids"), "offset")) {
             case "offset" -> last != null && last.contains("@");
             case "epoch" -> true;

@@ -23,6 +23,7 @@ import io.keptlog.http.edge.Accept;
 import io.keptlog.http.edge.CompressedReply;
 import io.keptlog.http.edge.RequestBudget;
 import io.keptlog.http.extras.Extras;
+import io.keptlog.http.extras.Setting;
 import io.keptlog.http.headers.ReplyHeader;
 import io.keptlog.service.read.EventPage;
 import io.keptlog.service.read.EventReadService;
@@ -39,6 +40,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.MediaType;
@@ -69,7 +71,11 @@ public class ReadEventsHandler {
             .toList();
     private static final Splitter CODECS = Splitter.on(CharMatcher.anyOf("+,")).omitEmptyStrings();
     private static final Extras.Known KNOWN = new Extras.Known(
-            Set.of("from", "cursor", "limit", "wait", "partition_id", "visibility", "payload"), List.of());
+            Stream.concat(
+                            Stream.of("from", "cursor", "limit", "wait", "partition_id", "visibility", "payload"),
+                            EventId.PARAMETERS.stream())
+                    .collect(Collectors.toUnmodifiableSet()),
+            List.of());
     private static final Extras.Known KNOWN_FOR_PAYLOAD = new Extras.Known(Set.of("visibility"), List.of());
     /** Type, subtype and parameters in printable ASCII. */
     private static final Pattern SENDABLE_TYPE = Pattern.compile("[-+.\\w]++/[-+.\\w]++ *+(?:;[ -+\\--~]{0,255})?");
@@ -102,9 +108,14 @@ public class ReadEventsHandler {
     /** @param at where the caller may poll; checked again after each wait, and while a live stream lasts */
     public void serve(Topic at, HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
-        Extras.refuseAll(request, KNOWN);
         Accept accept = Accept.of(request);
         MediaType form = accept.choose(OFFERED);
+        if (form.equals(MediaType.TEXT_EVENT_STREAM) || access.caller().url() != null) {
+            // Libraries in web pages add parameters of their own, against caches for example.
+            new Extras(response, ReadEventsHandler::settings).check(request, KNOWN);
+        } else {
+            Extras.refuseAll(request, KNOWN);
+        }
         ReadRequest wanted = readRequest(at, request);
         boolean exactBytes = exactBytes(request.getParameter("payload"));
         Duration wait = maxWait(request.getParameter("wait"));
@@ -155,6 +166,15 @@ public class ReadEventsHandler {
         }
     }
 
+    /** What an unknown parameter may plainly ask for. */
+    private static List<Setting> settings() {
+        return Stream.concat(
+                        KNOWN.settings().stream(),
+                        Stream.of("stream_id", "topic_id")
+                                .map(name -> Setting.of(name, "The path decides which topic is read.", value -> false)))
+                .toList();
+    }
+
     /** Ignores those that only a later release knows. */
     private static Set<StoredCompression> codecs(@Nullable String names) {
         Set<StoredCompression> codecs = EnumSet.noneOf(StoredCompression.class);
@@ -194,7 +214,7 @@ public class ReadEventsHandler {
     /** A browser that reconnects sends its first URL again, so the id of its last event takes precedence. */
     private static ReadRequest readRequest(Topic at, HttpServletRequest request) {
         String partition = request.getParameter("partition_id");
-        String cursor = Stream.of(request.getHeader(EventId.HEADER), request.getParameter("cursor"))
+        String cursor = Stream.of(EventId.last(request), request.getParameter("cursor"))
                 .filter(text -> text != null && !text.isBlank())
                 .map(String::strip)
                 .findFirst()
