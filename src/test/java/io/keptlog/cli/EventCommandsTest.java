@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_16;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -120,6 +121,26 @@ class EventCommandsTest {
                     CommandRun run = produce(topic, parts[0], parts[1].getBytes(UTF_8));
                     assertThat(run.exitCode()).as(given).isPositive();
                     assertThat(run.err()).contains(expected);
+                });
+    }
+
+    @Test
+    void theAdviceOfKeyFromFitsWhatIsWrong() {
+        String topic = root.newTopic(1);
+        Map.of(
+                        "[\n{\"id\":1}]", "--split array",
+                        "{\n\"id\":1}", "--split none",
+                        "{\"id\":1}\n{\"id\":", "cut off",
+                        "{\"id\":\"M\u00fcller\"}", "not in UTF-8",
+                        "id,name\n1,a", "does not begin with {",
+                        "[INFO] started", "does not begin with {",
+                        "{\"id\":1}\r{\"id\":2}\r", "more after the first value",
+                        "{'id':1}", "double-quote")
+                .forEach((input, cause) -> {
+                    String error = produce(topic, "--key-from /id", input.getBytes(ISO_8859_1))
+                            .err();
+                    assertThat(error).contains(cause);
+                    assertThat(error.replace(cause, "")).doesNotContain("--split");
                 });
     }
 

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli.produce;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.keptlog.cli.produce.EventOptions.Split;
 import io.keptlog.cli.terminal.Impossible;
 import io.keptlog.cli.terminal.Misuse;
@@ -21,6 +24,7 @@ import tools.jackson.core.JsonPointer;
  * repeated without duplicates. For one thread.
  */
 final class EventSource {
+    private static final int START_BYTES = 256;
     private static final String JSON = "application/json";
     private static final String TEXT = "text/plain; charset=utf-8";
 
@@ -138,9 +142,6 @@ final class EventSource {
     }
 
     private @Nullable String key(byte[] payload, JsonPointer pointer, Supplier<String> place) throws Impossible {
-        String advice = split == Split.lines
-                ? " For a JSON array, use --split array; for one JSON document, --split none."
-                : "";
         try {
             String key = JsonKeys.find(payload, pointer);
             if (key == null && split == Split.lines && payload[0] == '[' && !pointer.mayMatchElement()) {
@@ -152,8 +153,27 @@ final class EventSource {
             throw new Impossible(place.get() + " has an object or an array at " + pointer
                     + ". --key-from must lead to a string or a number.");
         } catch (JacksonException e) {
-            throw new Impossible(place.get() + " is not JSON, which --key-from needs: " + JsonKeys.problem(e) + advice);
+            throw new Impossible(place.get() + " is not JSON, which --key-from needs: " + cause(payload, e));
         }
+    }
+
+    /** Advises another --split only if the first line begins a value that later lines may complete. */
+    private String cause(byte[] payload, JacksonException failure) {
+        String problem = JsonKeys.problem(failure);
+        String start = new String(payload, 0, Math.min(payload.length, START_BYTES), ISO_8859_1).strip();
+        if (!Arrays.equals(new String(payload, UTF_8).getBytes(UTF_8), payload)) {
+            return "It is not in UTF-8. Convert it first, for example with 'iconv -f WINDOWS-1252 -t UTF-8'.";
+        }
+        if (!problem.startsWith("Unexpected end-of-input")) {
+            return start.startsWith("{") ? problem : "It does not begin with {. " + problem;
+        }
+        if (split != Split.lines || events > 0) {
+            return "It is cut off before the end of its value.";
+        }
+        return "It ends before its value does. "
+                + (start.startsWith("[")
+                        ? "To send the elements of an array that spans lines, use --split array."
+                        : "To send one document that spans lines, use --split none; 'jq -c .' puts each of several on a line.");
     }
 
     void warnOfMissingKeys() {
