@@ -34,12 +34,15 @@ import io.keptlog.cli.terminal.StandardOutput;
 import io.keptlog.cli.terminal.StopSignal;
 import io.keptlog.cli.work.WorkCommand;
 import io.keptlog.client.internal.ServerRefused;
+import io.keptlog.domain.FileNames;
 import io.keptlog.domain.Shutdown;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.io.UncheckedIOException;
 import java.net.HttpURLConnection;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -207,6 +210,7 @@ public final class Commands {
         subcommands.forEach(commands::addSubcommand);
         String version = Commands.class.getPackage().getImplementationVersion();
         configure(commands, "keptlog " + (version == null ? "unpackaged" : version));
+        commands.registerConverter(Path.class, Commands::path);
         commands.setParameterExceptionHandler((mistake, arguments) -> misused(mistake));
         commands.setExecutionStrategy(parsed -> {
             try {
@@ -227,9 +231,24 @@ public final class Commands {
                         && refused.status() == HttpURLConnection.HTTP_NOT_FOUND;
                 return failed(failure, notFound ? slashAdvice(command.getCommandSpec()) : "");
             }
+            if (failure instanceof InvalidPathException invalid) {
+                return failed(new Misuse("The path " + whyInvalid(invalid)), "");
+            }
             // A bug.
             throw failure;
         });
+    }
+
+    private static Path path(String text) {
+        try {
+            return Path.of(text);
+        } catch (InvalidPathException e) {
+            throw new CommandLine.TypeConversionException(whyInvalid(e));
+        }
+    }
+
+    private static String whyInvalid(InvalidPathException e) {
+        return "'" + e.getInput() + "' " + FileNames.whyInvalid(e.getInput(), e.getReason());
     }
 
     private static void configure(CommandLine command, String version) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.config;
 
+import io.keptlog.domain.FileNames;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.storage.file.DataDirectory.DataDirectoryException;
 import java.io.FileNotFoundException;
@@ -8,6 +9,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
+import java.nio.file.InvalidPathException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import java.util.ArrayList;
@@ -75,6 +77,8 @@ public final class StartFailure {
             case InvalidConfigurationPropertyNameException e -> Optional.of(
                     "Invalid name of a setting: " + e.getName() + ".");
             case ConfigDataException e -> Optional.ofNullable(e.getMessage());
+            case InvalidPathException e -> Optional.of(
+                    "The path '" + e.getInput() + "' " + FileNames.whyInvalid(e.getInput(), e.getReason()));
             case FileSystemException e -> Optional.of(file(e));
             case UncheckedIOException e -> Optional.ofNullable(e.getCause()).map(Throwable::getMessage);
             case FileNotFoundException e -> Optional.of("Cannot read " + e.getMessage() + ".");

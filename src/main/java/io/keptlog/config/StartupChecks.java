@@ -3,22 +3,30 @@ package io.keptlog.config;
 
 import io.keptlog.config.settings.FormerDataDirectory;
 import io.keptlog.config.settings.SettingsSources;
+import io.keptlog.config.settings.UnreadFiles;
 import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.FileNames;
 import io.keptlog.domain.KeptlogException;
 import java.io.File;
 import java.lang.reflect.RecordComponent;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import org.apache.commons.text.similarity.LevenshteinDistance;
+import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.boot.autoconfigure.ssl.PemSslBundleProperties;
 import org.springframework.boot.context.event.ApplicationEnvironmentPreparedEvent;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.context.properties.bind.DefaultValue;
 import org.springframework.context.ApplicationListener;
 import org.springframework.core.Ordered;
 import org.springframework.core.env.ConfigurableEnvironment;
@@ -47,7 +55,11 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
             "KEPTLOG_CLIENT_PROMPT",
             "KEPTLOG_JAR");
 
+    private static final Logger LOG = LoggerFactory.getLogger("io.keptlog.Keptlog");
+
     private final Set<String> known = new TreeSet<>();
+    /** The defaults of the settings for which Spring takes an empty value for none. */
+    private final Map<String, String> defaultIfEmpty = new TreeMap<>();
 
     public StartupChecks() {
         collect(PREFIX, KeptlogProperties.class);
@@ -60,6 +72,10 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
                 collect(name + ".", component.getType());
             } else {
                 known.add(name);
+                if (component.getType() != String.class && component.getType() != List.class) {
+                    DefaultValue given = component.getAnnotation(DefaultValue.class);
+                    defaultIfEmpty.put(name, given == null ? "computed" : String.join(",", given.value()));
+                }
             }
         }
     }
@@ -71,22 +87,50 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
 
     @Override
     public void onApplicationEvent(ApplicationEnvironmentPreparedEvent event) {
-        LoggerFactory.getLogger("io.keptlog.Keptlog")
-                .info("Settings: files={}", SettingsSources.files(event.getEnvironment()));
+        LOG.info("Settings: files={}", SettingsSources.files(event.getEnvironment()));
+        for (Path file : UnreadFiles.find(event.getEnvironment())) {
+            LOG.warn(
+                    "A file looks like settings, but is not read: file={}. Name it application.yaml or"
+                            + " application.properties, in lower case.",
+                    file);
+        }
         check(event.getEnvironment());
-        refuseShellSyntax(event.getEnvironment());
+        warnOfEmptyValues(event.getEnvironment());
+        checkDataDirectory(event.getEnvironment());
         FormerDataDirectory.check(event.getEnvironment(), ClusterConfiguration.METADATA_URI);
         verifyTlsKeys(event.getEnvironment());
     }
 
-    /** Only a shell removes quotes and expands ~. A directory that has such a name already stays in use. */
-    private static void refuseShellSyntax(ConfigurableEnvironment environment) {
+    /** An unset variable in a script gives an empty value. Servers may depend on the default that they get then, so they still start. */
+    private void warnOfEmptyValues(ConfigurableEnvironment environment) {
+        Binder settings = Binder.get(environment);
+        defaultIfEmpty.forEach((name, fallback) -> {
+            if (settings.bind(name, String.class).orElse(fallback).isEmpty()) {
+                LOG.warn("A setting is empty, so its default applies: setting={} default={}", name, fallback);
+            }
+        });
+    }
+
+    /** Only a shell removes quotes and expands ~ and $NAME. A directory that has such a name already stays in use. */
+    private static void checkDataDirectory(ConfigurableEnvironment environment) {
         String directory =
                 Binder.get(environment).bind(PREFIX + "data-dir", String.class).orElse("");
         if (directory.matches("([\"']|~/).*") && !new File(directory).exists()) {
             throw new KeptlogException(
                     ErrorCode.INVALID_CONFIGURATION,
                     "keptlog.data-dir is " + directory + ". Write the path without quotes and without ~.");
+        }
+        try {
+            var unused = Path.of(directory);
+        } catch (InvalidPathException e) {
+            throw new KeptlogException(
+                    ErrorCode.INVALID_CONFIGURATION, "keptlog.data-dir " + FileNames.whyInvalid(directory, e.getReason()));
+        }
+        if (directory.matches("\\$\\w.*|.*\\$\\{.*")) {
+            LOG.warn(
+                    "keptlog.data-dir names a variable that was not replaced, so the directory has this very name: data_dir={}."
+                            + " Write a variable as ${NAME}, and set it.",
+                    directory);
         }
     }
 

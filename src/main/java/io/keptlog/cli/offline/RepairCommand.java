@@ -104,7 +104,7 @@ public final class RepairCommand implements Callable<Integer> {
             return Output.refuse(NOT_REPAIRED, "--partition must look like shop/orders/2 or 0/1/2", REFUSED);
         }
         try {
-            DataDirectorySnapshot look = DataDirectorySnapshot.at(files, data.directory);
+            DataDirectorySnapshot look = DataDirectorySnapshot.at(files, data.directory());
             if (look.inUse()) {
                 return Output.refuse(NOT_REPAIRED, look.root() + " is in use. Stop the server first.", REFUSED);
             }

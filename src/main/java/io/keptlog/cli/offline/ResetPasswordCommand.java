@@ -67,8 +67,8 @@ public final class ResetPasswordCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        if (metadataUri == null && !Files.exists(data.directory.resolve("format"))) {
-            return refused(data.directory + " is not a data directory. Set it with --data-dir.");
+        if (metadataUri == null && !Files.exists(data.directory().resolve("format"))) {
+            return refused(data.directory() + " is not a data directory. Set it with --data-dir.");
         }
         String generated = RootUser.randomPassword();
         String name;
@@ -100,7 +100,7 @@ public final class ResetPasswordCommand implements Callable<Integer> {
         data.requireOwner();
         var environment = new JournalEnvironment(
                 Thread.ofPlatform().daemon().name("journal-", 0).factory(), clock, StoreObserver.NONE);
-        try (DataDirectory held = DataDirectory.open(FileLayer.system(), data.directory, clock);
+        try (DataDirectory held = DataDirectory.open(FileLayer.system(), data.directory(), clock);
                 FileRecoveryReports reports = FileRecoveryReports.open(held, environment);
                 FileCatalog catalog = FileCatalog.open(held, reports, environment)) {
             return reset(generated, catalog, clock);

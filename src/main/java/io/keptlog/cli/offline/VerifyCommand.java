@@ -38,7 +38,7 @@ public final class VerifyCommand implements Callable<Integer> {
     public Integer call() {
         Report report;
         try (var progress = new Progress("verify")) {
-            report = Verifier.run(FileLayer.system(), data.directory, progress);
+            report = Verifier.run(FileLayer.system(), data.directory(), progress);
         } catch (DataDirectoryException | IOException e) {
             return Output.refuse("Can't verify the data directory", String.valueOf(e.getMessage()), UNREADABLE);
         }

@@ -53,14 +53,18 @@ public final class SettingsSources {
                 .isPresent();
     }
 
-    /** The jar's directory in the syntax of {@code spring.config.location}. */
-    private static Optional<String> besideJar(ConfigurableEnvironment environment) {
+    static Optional<Path> jarDirectory(ConfigurableEnvironment environment) {
         File running = new ApplicationHome(SettingsSources.class).getSource();
         String jar = environment.getProperty(JAR, running != null && running.isFile() ? running.getPath() : "");
         if (jar.isEmpty()) {
             return Optional.empty();
         }
-        return Optional.ofNullable(Path.of(jar).toAbsolutePath().normalize().getParent())
+        return Optional.ofNullable(Path.of(jar).toAbsolutePath().normalize().getParent());
+    }
+
+    /** The jar's directory in the syntax of {@code spring.config.location}. */
+    private static Optional<String> besideJar(ConfigurableEnvironment environment) {
+        return jarDirectory(environment)
                 .map(directory -> directory.toUri().getRawPath())
                 .map(path -> path.replace(",", "%2C").replace(";", "%3B").replace("*", "%2A"))
                 .map(path -> "optional:file:" + path);

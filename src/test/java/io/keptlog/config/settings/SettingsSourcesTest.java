@@ -5,7 +5,12 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_16;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import io.keptlog.config.KeptlogProperties;
 import io.keptlog.config.StartupChecks;
 import io.keptlog.domain.KeptlogException;
@@ -15,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -22,6 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.slf4j.LoggerFactory;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.bootstrap.DefaultBootstrapContext;
 import org.springframework.boot.context.event.ApplicationEnvironmentPreparedEvent;
@@ -104,6 +111,59 @@ class SettingsSourcesTest {
             Files.writeString(named(file.getKey(), ""), text.replace("\n", "\r\n"), Charset.forName(charset));
             assertThat(settings().rootPassword()).isEqualTo("gehäim-pass-1");
         }
+    }
+
+    private List<String> warningsOfAStart() {
+        var logger = (Logger) LoggerFactory.getLogger("io.keptlog");
+        var lines = new ListAppender<ILoggingEvent>();
+        lines.start();
+        logger.addAppender(lines);
+        try {
+            start();
+        } finally {
+            logger.detachAppender(lines);
+        }
+        return lines.list.stream()
+                .filter(line -> line.getLevel() == Level.WARN)
+                .map(ILoggingEvent::getFormattedMessage)
+                .toList();
+    }
+
+    @Test
+    void anEmptyValueLeavesTheDefaultButNotInSilence() throws IOException {
+        variables.put("KEPTLOG_DATA_DIR", "");
+        variables.put("KEPTLOG_ALLOWED_ORIGINS", "");
+        named("s.yaml", "keptlog:\n  flush-age:\n");
+
+        assertThat(settings().dataDir()).hasFileName("data");
+        assertThat(warningsOfAStart())
+                .satisfiesExactly(
+                        line -> assertThat(line).contains("empty", "keptlog.data-dir", "./data"),
+                        line -> assertThat(line).contains("empty", "keptlog.flush-age", "1s"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"${NO_SUCH_VARIABLE}/data", "$HOME/data"})
+    void aVariableThatNobodyReplacedIsNamed(String path) throws IOException {
+        named("s.properties", "keptlog.data-dir=" + path);
+        assertThat(warningsOfAStart()).singleElement().asString().contains("variable", path);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"application.YAML", "Application.yml", "application.properties.txt", "keptlog.yaml"})
+    void aFileThatOnlyLooksLikeSettingsIsNamed(String name) throws IOException {
+        Path file = Files.writeString(home.resolve(name), "keptlog.flush-age: 2s");
+        assumeFalse(Files.exists(home.resolve("application.yaml")) || Files.exists(home.resolve("application.yml")));
+
+        assertThat(settings().flushAge()).isEqualTo(Duration.ofSeconds(1));
+        assertThat(warningsOfAStart()).singleElement().asString().contains(file.toString(), "application.yaml");
+    }
+
+    @Test
+    void aFileThatIsReadGetsNoWarning() throws IOException {
+        Files.writeString(home.resolve("application.yaml"), "");
+        Files.createSymbolicLink(home.resolve("keptlog.yaml"), named("s.yaml", ""));
+        assertThat(warningsOfAStart()).isEmpty();
     }
 
     @Test
