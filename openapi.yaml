@@ -1101,6 +1101,12 @@ paths:
           type: string
           enum:
           - base64
+      - description: "The same as the header Last-Event-ID, which takes precedence,\
+          \ for polyfills of EventSource. It may also be named evs_last_event_id."
+        in: query
+        name: lastEventId
+        schema:
+          type: string
       - description: A cursor. It takes precedence over the query.
         in: header
         name: Last-Event-ID
@@ -3390,7 +3396,8 @@ paths:
         \ each line is an event or {\"gap\": …}. With Accept: text/event-stream, the\
         \ reply follows the topic, and its ids are cursors; its named events are cursor,\
         \ gap, heartbeat and end. Long replies are compressed if Accept-Encoding allows\
-        \ gzip. Unknown parameters are refused."
+        \ gzip. Unknown parameters are refused; an event stream and a read link ignore\
+        \ those that resemble no known one."
       operationId: readEvents
       parameters:
       - example: orders
@@ -3456,6 +3463,12 @@ paths:
           type: string
           enum:
           - base64
+      - description: "The same as the header Last-Event-ID, which takes precedence,\
+          \ for polyfills of EventSource. It may also be named evs_last_event_id."
+        in: query
+        name: lastEventId
+        schema:
+          type: string
       - description: A cursor. It takes precedence over the query.
         in: header
         name: Last-Event-ID
@@ -4147,6 +4160,12 @@ paths:
           \ this header automatically."
         in: header
         name: Last-Event-ID
+        schema:
+          type: string
+      - description: "The same as the header Last-Event-ID, which takes precedence,\
+          \ for polyfills of EventSource. It may also be named evs_last_event_id."
+        in: query
+        name: lastEventId
         schema:
           type: string
       - description: Whether messages in JSON get the member event. Default false.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Nothing here needs to be changed to start. What people may set is documented in docs/operating.md.
+# Nothing here needs to be changed to start. What people may set is documented in docs/reference/settings.md.
 spring:
   application:
     name: keptlog

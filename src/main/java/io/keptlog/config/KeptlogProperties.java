@@ -22,33 +22,41 @@ import org.springframework.util.unit.DataSize;
 
 /**
  * The settings of Keptlog. Each has a default. The constructors check limits and relations; an invalid value stops the start with a
- * message of one line.
+ * message of one line. The comment of a component is its entry in docs/reference/settings.md, and ends with "Default:" if that is computed.
  *
- * @param dataDir directory for all data; created when it does not exist
- * @param writeTimeout how long a write may wait for its durability before the server replies that the outcome is unknown; keep it below the
- *     timeout of clients
- * @param flushAge longest time between writing a message and its fsync, and so the age of what a power failure can take from replicated
- *     topics
- * @param retentionInterval how often the server looks for segments to delete
- * @param maxRequestBody largest request body; for ndjson, the longest line
- * @param maxBodyWithoutMessages largest body of a request that sends no messages, if max-request-body allows it; parsed JSON takes ten times its
- *     length in memory
- * @param maxDecodedLines largest compressed body of lines, after decoding
- * @param maxBytesInFlight memory for all request bodies that are being processed; writes beyond it get 503 server_busy
- * @param maxWritesInFlightPerUser concurrent produce requests of one user; more get 429
- * @param maxConnectionsPerAddress connections from one address; more are closed at once; absent = three quarters of all connections
- * @param maxGroupsPerTopic consumer groups of one topic; every user who may read the topic can create them, and each takes space in the catalog
- * @param maxConsumersPerPartition consumers and groups that have a stored offset in one partition
- * @param maxPermissionsPerLevel streams in the permissions of one user, and topics in each of these streams
- * @param accessLog stdout, or a directory that gets one file of JSON lines a day; absent = no access log
- * @param allowedOrigins origins of the browser pages that may call the API (CORS); empty = none
- * @param trustedProxies addresses or CIDR blocks of the reverse proxies whose X-Forwarded headers are used; empty = none
- * @param rootUsername name of the first user of a new store; requires root-password
- * @param rootPassword password of the first user of a new store; requires root-username
- * @param live event streams and long polls
- * @param scrub the background check of sealed segments
- * @param archive the second place of a single node or a cluster
- * @param cluster replication over several machines
+ * @param dataDir The directory for all data. It is created if it does not exist, and only one process at a time can use it.
+ * @param writeTimeout How long a write waits for its durability before the reply is "outcome unknown" (504), from 100 ms to 1 min. Keep
+ *     it shorter than your clients' timeouts. If the disk stalls, one request at a time may wait longer.
+ * @param flushAge The longest time between writing a message and its fsync, from 10 ms to 1 h. That is what a power failure can take
+ *     from {@code replicated} topics.
+ * @param retentionInterval How often retention looks for segments to delete, from 10 ms to 1 day.
+ * @param maxRequestBody The largest request body with messages; for lines, CSV and arrays, the largest line, record or element. From 1
+ *     KiB to 512 MiB.
+ * @param maxBodyWithoutMessages The largest body of any other request, if {@code max-request-body} allows it. Parsed JSON takes ten
+ *     times its length in memory.
+ * @param maxDecodedLines The largest compressed body of lines, after decoding.
+ * @param maxBytesInFlight The memory for all request bodies that are being processed. Writes beyond it get 503 {@code server_busy}.
+ *     Default: its share of the heap.
+ * @param maxWritesInFlightPerUser The sends that one user can have in progress; more get 429. All inboxes of a user count as one more
+ *     user.
+ * @param maxConnectionsPerAddress The connections from one address, except from trusted proxies; more are closed at once. Default: three
+ *     quarters of all connections.
+ * @param maxGroupsPerTopic The consumer groups of one topic. Every user who may read the topic can create them, and each takes space in
+ *     the catalog.
+ * @param maxConsumersPerPartition The consumers and groups that have a stored offset in one partition. In a cluster, at most 100,000.
+ * @param maxPermissionsPerLevel The streams in the permissions of one user, and the topics in each of these streams.
+ * @param accessLog Where one line of JSON is written for each request: {@code stdout}, or a directory that gets one file a day and keeps
+ *     30.
+ * @param allowedOrigins The origins of web pages that may call the API (CORS), separated by commas. Inboxes and read links work from any
+ *     origin.
+ * @param trustedProxies The addresses or CIDR blocks of reverse proxies whose {@code X-Forwarded} headers are used, separated by commas.
+ * @param rootUsername The name of the first user of a new data directory or cluster. Set it together with {@code root-password}; both
+ *     have no effect once users exist. {@code IGGY_ROOT_USERNAME} works too. Default: {@code iggy}.
+ * @param rootPassword The password of that user. {@code IGGY_ROOT_PASSWORD} works too. Default: a random one, which the log shows once.
+ * @param live Event streams, waiting polls and waiting claims
+ * @param scrub The background check of old segments
+ * @param archive The archive
+ * @param cluster A cluster
  */
 @ConfigurationProperties("keptlog")
 public record KeptlogProperties(
@@ -84,11 +92,12 @@ public record KeptlogProperties(
     /**
      * Event streams and long polls.
      *
-     * @param maxReaders concurrent readers; keep it below server.tomcat.max-connections, so that writers can connect; absent = depends on
-     *     the heap
-     * @param maxReadersPerUser concurrent readers of one user; absent = fifteen sixteenths of the default of maxReaders
-     * @param heartbeat longest silence of an event stream
-     * @param stallTimeout a reader that does not take any data for this long is disconnected
+     * @param maxReaders The event streams, waiting polls and waiting claims at a time. Keep it below {@code server.tomcat.max-connections},
+     *     so that producers can connect. Default: 4096, or three quarters of the connections if that is less.
+     * @param maxReadersPerUser The same for one user. Default: 3072, or fifteen sixteenths of the default of {@code max-readers} if that is
+     *     less.
+     * @param heartbeat An event stream sends something at least this often, from 100 ms to 5 min.
+     * @param stallTimeout A reader that takes no data for this long is disconnected, from 100 ms to 5 min.
      */
     public record Live(
             @Nullable Integer maxReaders,
@@ -115,8 +124,8 @@ public record KeptlogProperties(
     /**
      * The background check of sealed segments, which finds damage before a reader does.
      *
-     * @param rate bytes read per second; 0 turns the check off
-     * @param every shortest time between the starts of two passes over all segments
+     * @param rate The bytes per second at which sealed segments are checked for damage; 0 turns the check off.
+     * @param every The shortest time between the starts of two passes over all segments.
      */
     public record Scrubbing(@DefaultValue("4MB") DataSize rate, @DefaultValue("7d") Duration every) {
         public Scrubbing {
@@ -128,17 +137,21 @@ public record KeptlogProperties(
     }
 
     /**
-     * The second place of a single node.
+     * The archive of a node or a cluster.
      *
-     * @param url file:///path or s3://bucket/prefix, made with 'keptlog archive init'; absent = no archive
-     * @param interval time between commits; 8 MiB of messages start one sooner
-     * @param keep how far back a restore can go
-     * @param rate bytes uploaded per second; 0 = no limit
-     * @param writeTimeout how long a write with the durability archived waits for the archive
-     * @param singleWriter accepts a store without conditional writes; then you must make sure that only one server writes there
-     * @param verifyRate bytes per second at which the archive is read back; 0 turns that off
-     * @param verifyEvery time between two such passes
-     * @param onEmpty what a new data directory does if the archive has commits: refuse to start, restore it and take over, or start empty
+     * @param url The archive of a node or a cluster: {@code file:///path} or {@code s3://bucket/prefix}, prepared with {@code keptlog
+     *     archive init}.
+     * @param interval The time between commits, from 50 ms to 1 h. 8 MiB of messages, or a quarter of the budget of a commit, start one
+     *     sooner.
+     * @param keep How far back a restore can go. What is older is deleted later, normally after a day. The newest moment never expires.
+     * @param rate The bytes that are uploaded per second, on average; 0 means no limit.
+     * @param writeTimeout How long a write with the durability {@code archived} waits for the archive, from 100 ms to 5 min. It also sizes
+     *     the budget of a commit.
+     * @param singleWriter Accepts a store without conditional writes. You must then make sure that only one server writes there.
+     * @param verifyRate The bytes per second at which the archive is read back to check it; 0 turns that off.
+     * @param verifyEvery The time between two such passes.
+     * @param onEmpty What a new data directory or cluster does if the archive has commits. {@code refuse} does not start, {@code restore}
+     *     restores the archive and takes it over, and {@code start} starts empty and never writes to the archive.
      */
     public record Archiving(
             @Nullable String url,
@@ -176,20 +189,37 @@ public record KeptlogProperties(
     /**
      * The settings of a cluster, which apply when metadataUri is set.
      *
-     * @param metadataUri the cluster's metadata store, for example zk:host:2181; absent = a single node with its own files
-     * @param bookkeeperUri BookKeeper's metadata store; absent = /ledgers in the same ZooKeeper
-     * @param brokerName unique in the cluster and the same after a restart; absent = the advertised address
-     * @param advertisedAddress host:port where clients reach this broker; absent = server.address (peerHost if that is 0.0.0.0) and server.port
-     * @param peerHost address where this broker accepts connections of other brokers; use a network that only brokers can reach
-     * @param peerPort port for the same; 0 = any free port
-     * @param ensembleSize default of a stream's ensemble size (E): the bookies that a ledger is striped over
-     * @param writeQuorum default of a stream's write quorum (Qw): the bookies that store each entry
-     * @param ackQuorum default of a stream's ack quorum (Qa): the bookies that must have synced an entry before it is acknowledged
-     * @param sessionTimeout a broker that is silent for this long loses its partitions
-     * @param pendingBytes entries that bookies have not confirmed yet, over all partitions; writes beyond it get 503. By default a share of the heap, at most 64 MB
-     * @param auditRate bytes per second that this broker reads in the background to count the copies of entries
-     * @param minRacksPerWriteQuorum racks that the copies of an entry are spread over, at most Qw
-     * @param enforceMinRacks whether to refuse a ledger that cannot be spread over that many racks, instead of placing it as well as possible
+     * @param metadataUri The cluster's metadata store, as {@code zk:host:2181[,host:2181]}. It turns a server into a broker, which has no
+     *     data directory.
+     * @param bookkeeperUri BookKeeper's metadata store, such as {@code zk+hierarchical://host:2181;host:2181/ledgers}. Default:
+     *     {@code /ledgers} in the same ZooKeeper.
+     * @param brokerName It must be different on every broker, and stay the same after a restart. A broker that finds another one with its
+     *     name logs an error. Default: the advertised address.
+     * @param advertisedAddress The {@code host:port} where clients reach this broker. Default: {@code server.address} and
+     *     {@code server.port}, with {@code peer-host} in place of 0.0.0.0.
+     * @param peerHost The name, IPv4 or IPv6 address where other brokers reach this one, over gRPC. Use a network that only brokers can
+     *     reach.
+     * @param peerPort The port for other brokers; 0 means any free port.
+     * @param peerSslBundle The name of an SSL bundle for mutual TLS between brokers
+     *     ({@code spring.ssl.bundle.pem.NAME.keystore.certificate}, {@code ….keystore.private-key} and {@code ….truststore.certificate}),
+     *     whose certificate is valid for {@code peer-host}. All brokers need one. Default: none, so these calls are not encrypted.
+     * @param bookieSslBundle The name of an SSL bundle that trusts the certificates of the bookies, for TLS to them. Default: none, so these
+     *     calls are not encrypted.
+     * @param ensembleSize For streams that set none, the ensemble size (E): the bookies that a ledger is striped over.
+     * @param writeQuorum For streams that set none, the write quorum (Qw): the bookies that store each entry.
+     * @param ackQuorum For streams that set none, the ack quorum (Qa): the bookies that must have synced an entry before it is acknowledged.
+     * @param sessionTimeout A broker that is silent for longer loses its partitions, from 2 s to 60 s. The default is the shortest that
+     *     ZooKeeper grants with its usual {@code tickTime}, and it holds on two cores at a load average of 17. Raise it if brokers that were
+     *     not down log "The session with the metadata store has ended".
+     * @param pendingBytes The size of the entries that bookies have not acknowledged yet; beyond it, writes get 503. A quarter is reserved
+     *     for partitions that have no such entries. Of the rest, one partition gets at most half of what the others leave free, and those
+     *     that have waited 250 ms for a bookie get nothing beyond half of the total. So a slow bookie normally delays only the partitions
+     *     that use it. It delays others too if those partitions send three quarters of this size within the 250 ms, or with one batch each.
+     *     Default: its share of the heap, at most 64 MB.
+     * @param auditRate The bytes per second that this broker reads in the background to count the copies of entries, from 64 KB to 1 GB.
+     * @param minRacksPerWriteQuorum The number of racks that the copies of an entry are spread over, or Qw if that is less.
+     * @param enforceMinRacks Whether to refuse a new ledger that cannot be spread over so many racks, instead of placing it as well as
+     *     possible.
      */
     public record Cluster(
             @Nullable String metadataUri,

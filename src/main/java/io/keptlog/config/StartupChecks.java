@@ -8,7 +8,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.FileNames;
 import io.keptlog.domain.KeptlogException;
 import java.io.File;
-import java.lang.reflect.RecordComponent;
+import java.lang.reflect.Parameter;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.Comparator;
@@ -22,6 +22,7 @@ import java.util.TreeSet;
 import org.apache.commons.text.similarity.LevenshteinDistance;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.beans.BeanUtils;
 import org.springframework.boot.autoconfigure.ssl.PemSslBundleProperties;
 import org.springframework.boot.context.event.ApplicationEnvironmentPreparedEvent;
 import org.springframework.boot.context.properties.bind.Bindable;
@@ -66,7 +67,7 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
     }
 
     private void collect(String prefix, Class<?> type) {
-        for (RecordComponent component : type.getRecordComponents()) {
+        for (Parameter component : BeanUtils.getResolvableConstructor(type).getParameters()) {
             String name = prefix + kebab(component.getName());
             if (component.getType().isRecord()) {
                 collect(name + ".", component.getType());
@@ -124,7 +125,8 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
             var unused = Path.of(directory);
         } catch (InvalidPathException e) {
             throw new KeptlogException(
-                    ErrorCode.INVALID_CONFIGURATION, "keptlog.data-dir " + FileNames.whyInvalid(directory, e.getReason()));
+                    ErrorCode.INVALID_CONFIGURATION,
+                    "keptlog.data-dir " + FileNames.whyInvalid(directory, e.getReason()));
         }
         if (directory.matches("\\$\\w.*|.*\\$\\{.*")) {
             LOG.warn(

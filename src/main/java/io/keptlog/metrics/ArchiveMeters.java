@@ -30,12 +30,13 @@ public final class ArchiveMeters {
         gauges.add(
                 "protects",
                 null,
-                "1 if a restore would bring back all but the messages behind",
+                "1 if a restore would bring back all but the messages behind; 0 before the first upload is complete,"
+                        + " on the data's own file system, and with damaged objects",
                 now -> now.protects() ? 1 : 0);
         gauges.add(
                 "failing",
                 null,
-                "1 if the last attempt to commit failed, or the archive belongs to another data directory",
+                "1 while the archive's health is DOWN: commits fail or make no progress, or the archive belongs to another data directory",
                 now -> now.isStuck() ? 1 : 0);
         gauges.add(
                 "holes",

@@ -40,7 +40,8 @@ public final class AtRiskGauges {
     private record Trio(MultiGauge messages, MultiGauge bytes, MultiGauge age) {
         Trio(MeterRegistry registry, String of) {
             String name = "keptlog." + of + ".at.risk";
-            String ofWhat = " of a " + of + " that a power failure would destroy right now";
+            String ofWhat = " of a " + of + " that a power failure would destroy right now; by id, for the first "
+                    + AT_RISK_GAUGES_MAX + " " + of + "s";
             this(
                     MultiGauge.builder(name + ".messages")
                             .description("Messages" + ofWhat)

@@ -29,7 +29,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ClusterMeters {
     private static final double MILLIS_PER_SECOND = 1000;
-    private static final String AS_THE_BOOKIE = "As the bookie names it";
 
     private final MeterRegistry registry;
     private final Map<String, MultiGauge> gauges = new HashMap<>();
@@ -39,24 +38,26 @@ public final class ClusterMeters {
     public ClusterMeters(MeterRegistry registry, Supplier<BrokerStatus> broker) {
         this.registry = registry;
         Gauge.builder("keptlog.cluster.session", () -> broker.get().session() ? 1 : 0)
-                .description("Whether this broker has a session with the metadata store")
+                .description(
+                        "1 while this broker has a session with the metadata store. Without one it serves no partitions,"
+                                + " and leaves out the gauges of streams and bookies")
                 .register(registry);
         Gauge.builder("keptlog.cluster.partitions", () -> broker.get().partitions())
                 .description("Partitions of the whole cluster")
                 .register(registry);
         Gauge.builder("keptlog.cluster.pending", () -> broker.get().pendingBytes())
                 .baseUnit("bytes")
-                .description("Bytes in flight from this broker to bookies")
+                .description("Size of this broker's entries that bookies have not acknowledged yet")
                 .register(registry);
         Gauge.builder("keptlog.cluster.pending.limit", () -> broker.get().pendingBytesMax())
                 .baseUnit("bytes")
-                .description("Bytes in flight at which this broker refuses writes")
+                .description("The size at which this broker refuses writes: keptlog.cluster.pending-bytes")
                 .register(registry);
         Gauge.builder("keptlog.under.replicated.ledgers", () -> underReplicated)
                 .description("Copies of ledgers that BookKeeper has marked as missing, on all bookies")
                 .register(registry);
         Gauge.builder("auditor_NUM_UNDER_REPLICATED_LEDGERS", () -> underReplicated)
-                .description("The same under BookKeeper's name")
+                .description("The same as keptlog_under_replicated_ledgers, under BookKeeper's name")
                 .register(registry);
     }
 
@@ -80,10 +81,26 @@ public final class ClusterMeters {
                         .thenComparingInt(StreamDepth::streamId))
                 .limit(AtRiskGauges.AT_RISK_GAUGES_MAX)
                 .toList();
-        stream(shown, "below.write.quorum", "Messages with fewer than Qw copies", DepthCounts::belowWriteQuorum);
-        stream(shown, "at.ack.quorum", "Messages with Qa copies if this is fewer than Qw", DepthCounts::atAckQuorum);
-        stream(shown, "below.ack.quorum", "Messages with fewer than Qa proven copies", DepthCounts::belowAckQuorum);
-        stream(shown, "lost", "Messages of which no bookie has a good copy", DepthCounts::lost);
+        stream(
+                shown,
+                "below.write.quorum",
+                "Messages that had fewer than Qw copies when they were last checked",
+                DepthCounts::belowWriteQuorum);
+        stream(
+                shown,
+                "at.ack.quorum",
+                "Of the messages below the write quorum, those with Qa copies",
+                DepthCounts::atAckQuorum);
+        stream(
+                shown,
+                "below.ack.quorum",
+                "Of the messages below the write quorum, those with fewer than Qa proven copies, because bookies do not answer",
+                DepthCounts::belowAckQuorum);
+        stream(
+                shown,
+                "lost",
+                "Of the messages below the write quorum, those of which no bookie has a good copy; alert above 0",
+                DepthCounts::lost);
         show(
                 "keptlog.stream.unaudited.messages",
                 null,
@@ -114,7 +131,7 @@ public final class ClusterMeters {
         show(
                 "keptlog.stream.missing.bookies",
                 null,
-                "Writable bookies that a new ledger of the stream lacks",
+                "Writable bookies that are missing for a new ledger of the stream, in other racks if those are enforced",
                 byStream.entrySet().stream()
                         .sorted(Map.Entry.comparingByValue(Comparator.reverseOrder()))
                         .limit(AtRiskGauges.AT_RISK_GAUGES_MAX)
@@ -139,10 +156,18 @@ public final class ClusterMeters {
                 : shown.stream().mapToLong(BookieView::underReplicatedLedgers).sum();
         ToDoubleFunction<BookieView> queue = b -> number(b.signals().forceWriteQueue());
         ToDoubleFunction<BookieView> adds = b -> number(b.signals().addsInProgress());
-        bookie(shown, "keptlog.bookie.status", "1: writable, 0: read-only, -1: neither", ClusterMeters::status);
-        bookie(shown, "keptlog.bookie.answers", "Whether the bookie's metrics could be read", b -> answers(b) ? 1 : 0);
+        bookie(
+                shown,
+                "keptlog.bookie.status",
+                "1 if the bookie is writable, 0 if it is read-only, -1 if it is neither or not registered",
+                ClusterMeters::status);
+        bookie(
+                shown,
+                "keptlog.bookie.answers",
+                "1 if the bookie's metrics could be read. 0 shows one that is overloaded or frozen, but still registered",
+                b -> answers(b) ? 1 : 0);
         bookie(shown, "keptlog.bookie.force.write.queue", "Groups of entries that wait for the journal's fsync", queue);
-        bookie(shown, "keptlog.bookie.adds.in.progress", "Entries in progress", adds);
+        bookie(shown, "keptlog.bookie.adds.in.progress", "Entries that the bookie is processing", adds);
         bookie(
                 shown,
                 "keptlog.bookie.under.replicated.ledgers",
@@ -151,39 +176,43 @@ public final class ClusterMeters {
         show(
                 "keptlog.bookie.disk.used",
                 "ratio",
-                "How full the bookie's fullest disk for ledgers is",
+                "How full the bookie's fullest disk for ledgers is, from 0 to 1",
                 shown.stream().map(b -> Row.of(tag(b), number(b.signals().diskUsed()))));
         bookie(
                 shown,
                 "keptlog.bookie.journal.shares.disk",
-                "1 if the bookie's journal is known to be on the same disk as its ledgers",
+                "1 if the bookie's configuration shows that its journal and its ledgers are on one disk; 0 proves nothing",
                 b -> b.journalSharesDisk() ? 1 : 0);
         show(
                 "keptlog.bookie.add",
                 "seconds",
-                "Mean time of a write from this broker to the bookie",
+                "Mean time until the bookie acknowledges an entry from this broker",
                 shown.stream().map(b -> Row.of(tag(b), number(b.addMillis()) / MILLIS_PER_SECOND)));
         show(
                 "keptlog.bookie.journal.sync",
                 "seconds",
-                "Duration of an fsync of the bookie's journal",
+                "Duration of an fsync of the bookie's journal, from its own metrics",
                 syncs(shown, Tags.empty(), MILLIS_PER_SECOND));
         show(
                 "keptlog.bookie.decides",
                 null,
-                "1 if the acknowledgements of the stream usually wait for this bookie",
+                "1 if the acknowledgements of the stream wait for this bookie, because it is usually the Qa-th to answer",
                 shown.stream()
                         .flatMap(b -> b.decidesFor().stream().map(id -> tag(b).and(tag(id))))
                         .limit(AtRiskGauges.AT_RISK_GAUGES_MAX)
                         .map(tags -> Row.of(tags, 1)));
-        bookie(shown, "bookie_SERVER_STATUS", AS_THE_BOOKIE, ClusterMeters::status);
-        bookie(shown, "bookie_journal_JOURNAL_FORCE_WRITE_QUEUE_SIZE", AS_THE_BOOKIE, queue);
-        bookie(shown, "bookkeeper_server_ADD_ENTRY_IN_PROGRESS", AS_THE_BOOKIE, adds);
+        bookie(shown, "bookie_SERVER_STATUS", sameAs("status"), ClusterMeters::status);
+        bookie(shown, "bookie_journal_JOURNAL_FORCE_WRITE_QUEUE_SIZE", sameAs("force_write_queue"), queue);
+        bookie(shown, "bookkeeper_server_ADD_ENTRY_IN_PROGRESS", sameAs("adds_in_progress"), adds);
         show(
                 "bookie_journal_JOURNAL_SYNC",
                 null,
-                AS_THE_BOOKIE + ", in milliseconds",
+                sameAs("journal_sync_seconds") + " and in milliseconds",
                 syncs(shown, Tags.of("success", "true"), 1));
+    }
+
+    private static String sameAs(String gauge) {
+        return "The same as keptlog_bookie_" + gauge + ", under the name that Pulsar's dashboards use";
     }
 
     private void bookie(List<BookieView> bookies, String name, String description, ToDoubleFunction<BookieView> value) {

@@ -28,17 +28,17 @@ public final class IdempotencyMeters {
                 .register(registry);
         Gauge.builder("keptlog.idempotency.memory", bytes::getAsLong)
                 .baseUnit("bytes")
-                .description("Memory that idempotency keys take")
+                .description("Memory that idempotency keys take; at most their share of the heap")
                 .register(registry);
         Gauge.builder("keptlog.idempotency.reach", () -> shortestReachMillis.get().stream()
                         .mapToDouble(millis -> millis / MILLIS_PER_SECOND)
                         .findAny()
                         .orElse(Double.NaN))
                 .baseUnit("seconds")
-                .description("How far back the partition with the shortest reach recognises retries")
+                .description("The shortest time for which a partition with keys recognises retries; NaN without keys")
                 .register(registry);
         FunctionCounter.builder("keptlog.idempotency.dropped.keys", this.dropped, LongSupplier::getAsLong)
-                .description("Idempotency keys that were forgotten before their window had ended")
+                .description("Idempotency keys that were forgotten within their window, for lack of memory")
                 .register(registry);
     }
 }

@@ -45,11 +45,20 @@ public final class ServiceMeters implements ServiceObserver {
         dispatched = produced(UNACKNOWLEDGED);
         polled = counter("keptlog.polled.messages", null, "Messages returned by polls");
         claimed = counter("keptlog.claimed.messages", null, "Messages handed out in claims");
-        autoCommitFailed =
-                counter("keptlog.auto.commit.failed", null, "Polls that could not store their consumer's offset");
+        autoCommitFailed = counter(
+                "keptlog.auto.commit.failed",
+                null,
+                "Polls with auto_commit that could not store their consumer's offset");
         for (Gap.Reason reason : new Gap.Reason[] {Gap.Reason.RETENTION, Gap.Reason.DELETION}) {
             String name = reason.wireName();
-            segmentsDeleted.put(reason, counter("keptlog.segments.deleted", null, "Segments deleted", "reason", name));
+            segmentsDeleted.put(
+                    reason,
+                    counter(
+                            "keptlog.segments.deleted",
+                            null,
+                            "Segments deleted, by retention or on request (deletion)",
+                            "reason",
+                            name));
             bytesDeleted.put(
                     reason,
                     counter("keptlog.segments.deleted.size", "bytes", "Bytes of segments deleted", "reason", name));
@@ -76,7 +85,7 @@ public final class ServiceMeters implements ServiceObserver {
     /** Adds a gauge of the readers that wait for messages. */
     public void liveReaders(IntSupplier count) {
         Gauge.builder("keptlog.live.readers", count::getAsInt)
-                .description("Event streams and waiting polls")
+                .description("Event streams, waiting polls and waiting claims")
                 .register(registry);
     }
 
@@ -91,7 +100,7 @@ public final class ServiceMeters implements ServiceObserver {
                 counter(
                         "keptlog.produced.messages",
                         null,
-                        "Messages produced, by the durability they have reached",
+                        "Messages produced, by the durability they have reached; none for ack=none",
                         "durability",
                         durability),
                 counter("keptlog.produced", "bytes", "Stored bytes of messages produced", "durability", durability));

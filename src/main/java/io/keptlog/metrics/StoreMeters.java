@@ -41,26 +41,29 @@ public final class StoreMeters implements StoreObserver {
             failed.put(reason, sync(reason, "failed"));
         }
         group = DistributionSummary.builder("keptlog.sync.group")
-                .description("Writers released by one fsync")
+                .description("Writers that one fsync has covered")
                 .register(registry);
-        fenced = counter("keptlog.fenced", null, "Partitions and journals that were fenced");
+        fenced = counter("keptlog.fenced", null, "Partitions and journals that were fenced since the start");
         sealed = counter("keptlog.segments.sealed", null, "Segments sealed");
         noSpace = counter("keptlog.no.space", null, "Writes that failed because the disk is full");
         recovery = Timer.builder("keptlog.recovery")
                 .description("Duration of the recovery of one partition")
                 .register(registry);
         recoveryRead = counter("keptlog.recovery.read", "bytes", "Bytes read by recovery");
-        recoveryReports = counter("keptlog.recovery.reports", null, "Recovery reports");
+        recoveryReports = counter("keptlog.recovery.reports", null, "Recovery reports since the start");
         scrubbed = counter("keptlog.scrub.read", "bytes", "Bytes of sealed segments verified in the background");
         gauge("keptlog.recovery.open.reports", null, "Recovery reports that nobody has resolved", () -> openReports);
-        scrubDamage = counter("keptlog.scrub.damaged", null, "Sealed segments found damaged in the background");
+        scrubDamage = counter(
+                "keptlog.scrub.damaged", null, "Damaged segments that the background check has found; alert above 0");
     }
 
     private Timer sync(SyncReason reason, String outcome) {
         return Timer.builder("keptlog.sync")
                 .tag("reason", reason.name().toLowerCase(Locale.ROOT))
                 .tag("outcome", outcome)
-                .description("Duration of an fsync of a log or a journal")
+                .description(
+                        "Duration of an fsync of a log or a journal, by its reason: ack, messages, bytes, age, seal, barrier,"
+                                + " shutdown or journal. A slow disk shows here first")
                 .publishPercentileHistogram()
                 .minimumExpectedValue(ServiceMeters.SHORTEST_LATENCY)
                 .register(registry);
@@ -87,16 +90,24 @@ public final class StoreMeters implements StoreObserver {
                 .baseUnit("seconds")
                 .description("Age of the oldest message that a power failure would destroy right now")
                 .register(registry);
-        gauge("keptlog.partitions", null, "Open partitions", partitions);
-        gauge("keptlog.faults", null, "Faults that last until somebody acts", faults);
+        gauge("keptlog.partitions", null, "Partitions that this server has open", partitions);
+        gauge("keptlog.faults", null, "Faults that last until somebody acts; alert above 0", faults);
     }
 
     /** Adds gauges of the quarantine and the disk. The suppliers must return at once. */
     public void watchRecovery(
             Supplier<Number> quarantineBytes, Supplier<Number> diskSyncSeconds, Supplier<Number> doubts) {
         gauge("keptlog.quarantine", "bytes", "Bytes in the quarantine", quarantineBytes);
-        gauge("keptlog.disk.sync", "seconds", "Median of a small write with fsync in the last probe", diskSyncSeconds);
-        gauge("keptlog.disk.doubts", null, "Problems that the last disk probe found", doubts);
+        gauge(
+                "keptlog.disk.sync",
+                "seconds",
+                "Median time of a small write and its fsync in the last disk check",
+                diskSyncSeconds);
+        gauge(
+                "keptlog.disk.doubts",
+                null,
+                "Reasons to doubt that the disk honours fsync, from the last disk check",
+                doubts);
     }
 
     /** Sets the number of recovery reports that nobody has resolved. */

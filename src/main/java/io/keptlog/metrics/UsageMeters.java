@@ -59,7 +59,7 @@ public final class UsageMeters {
 
     private Counter appended(Tags tags) {
         return Counter.builder("keptlog.topic.appended.messages")
-                .description("Messages appended to a topic")
+                .description("Messages appended to a topic; its rate is the topic's")
                 .tags(tags)
                 .register(registry);
     }
@@ -106,7 +106,7 @@ public final class UsageMeters {
                 gauge(
                         "keptlog.consumer.lag.messages",
                         null,
-                        "Messages that a consumer or group has not finished",
+                        "Messages that a consumer or group has not finished, also in partitions without a stored offset",
                         tags,
                         value,
                         one -> one.lag().messages()),
@@ -175,7 +175,7 @@ public final class UsageMeters {
                 gauge(
                         "keptlog.group.dead.messages",
                         null,
-                        "Dead letters that nobody has retried or skipped",
+                        "Dead letters that nobody has retried or skipped, including the moved ones",
                         tags,
                         value,
                         one -> one.lag().jobs().dead()),

@@ -215,7 +215,7 @@ class LostDiskIT {
         });
         Path metrics = Files.writeString(
                 directory.resolve("metrics.txt"), standby.get("/metrics").text());
-        assertThat(gauges(metrics)).containsExactlyInAnyOrderElementsOf(gauges(PAGE));
+        assertThat(gauges(metrics)).containsExactlyInAnyOrderElementsOf(gauges(Path.of("docs/reference/metrics.md")));
         if (Shell.has("promtool")) {
             Shell.run("sh", "-c", "promtool check metrics < " + metrics);
         }

@@ -29,7 +29,10 @@ class AsciiLocaleTest {
                 + command.replace("keptlog", "exec \"$0\" -XX:TieredStopAtLevel=1 " + Keptlog.class.getName());
         Path output = directory.resolve("output");
         var builder = new ProcessBuilder(
-                        "bash", "-c", script, Path.of(System.getProperty("java.home"), "bin", "java").toString())
+                        "bash",
+                        "-c",
+                        script,
+                        Path.of(System.getProperty("java.home"), "bin", "java").toString())
                 .directory(directory.toFile())
                 .redirectErrorStream(true)
                 .redirectOutput(output.toFile());

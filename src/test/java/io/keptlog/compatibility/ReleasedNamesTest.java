@@ -71,11 +71,11 @@ class ReleasedNamesTest {
         return names;
     }
 
-    /** MetricsTest and ClusterMetersTest keep the tables in the docs equal to what a server and a broker export. */
+    /** The page is generated from the meters. */
     @Test
     void metrics() throws IOException {
         root.get("/ping").expect(200);
         String scrape = root.get("/actuator/prometheus").expect(200).text();
-        check("metrics.txt", Names.metrics(Files.readString(Path.of("docs/operating.md")), scrape));
+        check("metrics.txt", Names.metrics(Files.readString(Path.of("docs/reference/metrics.md")), scrape));
     }
 }

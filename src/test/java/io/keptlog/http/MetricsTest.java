@@ -23,14 +23,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.annotation.Autowired;
 
-/** The server's metrics are those that docs/operating.md, the dashboard and the alerts name; and how requests are counted. */
+/** The server's metrics are those that docs/reference/metrics.md, the dashboard and the alerts name; and how requests are counted. */
 @ServerTest
 class MetricsTest {
+    private static final Path PAGE = Path.of("docs/reference/metrics.md");
     private static final Pattern ROW = Pattern.compile("(?m)^\\| `(keptlog_[a-z_]+)` \\| ([a-z]+) \\| ([^|]*) \\|");
     private static final Pattern FAMILY = Pattern.compile("(?m)^# TYPE (\\S+) (\\S+)$");
     private static final Pattern SAMPLE = Pattern.compile("(?m)^([a-z_]+)(?:\\{([^}]*)})? ");
     private static final Pattern LABEL = Pattern.compile("([a-z_]+)=\"");
-    private static final Pattern NAMED_IN_TABLE = Pattern.compile("`(keptlog_(?:archive|standby)_\\w+)`");
     private static final Pattern NAMED = Pattern.compile("\\b(?:keptlog|http|jvm|process|tomcat)_[a-z_]+\\b");
     private static final Pattern IN_QUOTES = Pattern.compile("`([a-z_]+)`");
 
@@ -88,8 +88,7 @@ class MetricsTest {
 
     @Test
     void theTableOfMetricsNamesWhatTheServerExports() throws IOException {
-        // ClusterMetersTest compares those that only a cluster has.
-        String table = Files.readString(Path.of("docs/operating.md")).split("### In a cluster")[0];
+        String table = Files.readString(PAGE).split("## The archive")[0];
         Map<String, String> documented = new TreeMap<>();
         ROW.matcher(table)
                 .results()
@@ -101,11 +100,7 @@ class MetricsTest {
     @ValueSource(strings = {"grafana-dashboard.json", "grafana-dashboard-cluster.json", "prometheus-rules.yaml"})
     void dashboardsAndAlertsNameOnlyMetricsThatExist(String file) throws IOException {
         Set<String> families = found(FAMILY, scraped);
-        // ClusterMetersTest checks that these exist.
-        families.addAll(
-                found(ROW, Files.readString(Path.of("docs/operating.md")).split("### In a cluster")[1]));
-        // And ArchiveIT and LostDiskIT these.
-        families.addAll(found(NAMED_IN_TABLE, Files.readString(Path.of("docs/backup.md"))));
+        families.addAll(found(ROW, Files.readString(PAGE)));
         List<String> named = NAMED.matcher(Files.readString(Path.of("docs/monitoring", file)))
                 .results()
                 .map(MatchResult::group)

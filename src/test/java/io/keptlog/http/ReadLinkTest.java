@@ -117,7 +117,8 @@ class ReadLinkTest extends EventsFixture {
     /** A polyfill that wraps the browser's EventSource leaves an old id in the URL, which the browser opens again by itself. */
     @Test
     void theHeaderWinsOverTheQueryAndOnlyMistakesAreRefused() {
-        List.of("one", "two", "three").forEach(text -> send("", "text/plain", text).expect(201));
+        List.of("one", "two", "three")
+                .forEach(text -> send("", "text/plain", text).expect(201));
         String link = link(root, "1h");
         String first = get(link + "?limit=1").text("/cursor");
         String second = get(link + "?limit=2").text("/cursor");

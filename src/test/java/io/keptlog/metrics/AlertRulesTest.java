@@ -11,8 +11,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.regex.MatchResult;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -25,7 +23,6 @@ import tools.jackson.databind.json.JsonMapper;
 class AlertRulesTest {
     private static final String RULES = "docs/monitoring/prometheus-rules.yaml";
     private static final String RULES_TEST = "src/test/resources/prometheus-rules-test.yaml";
-    private static final Pattern SECTION = Pattern.compile("\\((docs/[a-z]+\\.md), ([^)]+)\\)");
     private static final JsonMapper JSON = JsonMapper.builder().build();
 
     private static JsonNode read(String yaml) throws IOException {
@@ -75,11 +72,6 @@ class AlertRulesTest {
             String whatToDo = texts.path("description").asString("");
             assertThat(texts.path("summary").asString("")).as("%s", alert).isNotBlank();
             assertThat(whatToDo).as("%s", alert).isNotBlank();
-            for (MatchResult section : SECTION.matcher(whatToDo).results().toList()) {
-                assertThat(Files.readAllLines(Path.of(section.group(1))))
-                        .as("%s", alert)
-                        .anyMatch(line -> line.matches("#+ " + Pattern.quote(section.group(2))));
-            }
         }
     }
 

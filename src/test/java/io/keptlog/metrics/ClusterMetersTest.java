@@ -9,28 +9,16 @@ import io.keptlog.domain.ClusterView.BookieView.BookieSignals.Status;
 import io.keptlog.domain.ClusterView.BrokerStatus;
 import io.keptlog.domain.DepthReport.DepthCounts;
 import io.keptlog.domain.DepthReport.StreamDepth;
-import io.keptlog.domain.Durability;
 import io.keptlog.service.status.FakeReplication;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
-import java.util.TreeSet;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 class ClusterMetersTest {
-    private static final Pattern ROW = Pattern.compile("(?m)^\\| `([A-Za-z_]+)` \\| ([a-z]+) \\| ([^|]*) \\|");
-    private static final Pattern FAMILY = Pattern.compile("(?m)^# TYPE (\\S+) (\\S+)$");
-    private static final Pattern SAMPLE = Pattern.compile("(?m)^([A-Za-z_]+)(?:\\{([^}]*)})? ");
-    private static final Pattern LABEL = Pattern.compile("([a-z_]+)=\"");
-    private static final String SINGLE = "_max";
-
     private final PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
     private final ClusterMeters meters = new ClusterMeters(registry, () -> new BrokerStatus(true, 7, 70, 12));
 
@@ -50,59 +38,6 @@ class ClusterMetersTest {
                         "/a",
                         true),
                 FakeReplication.bookie("b2:3181", false, BookieView.JournalSync.UNVERIFIED)));
-    }
-
-    @Test
-    void theTableOfAClustersMetricsIsWhatIsTold() throws Exception {
-        var service = new ServiceMeters(registry);
-        Set<String> ofOneNode = new TreeSet<>();
-        FAMILY.matcher(new PrometheusScrape(ServiceMeters::new).text())
-                .results()
-                .forEach(f -> ofOneNode.add(f.group(1)));
-        service.alsoUnderPulsarsName();
-        service.produced(Durability.PERSISTED, 1, 1, 1_500_000);
-        Map<String, String> told = told(registry.scrape());
-        told.keySet().removeAll(ofOneNode);
-        assertThat(documented()).isEqualTo(told);
-    }
-
-    /** What a registry tells with only these meters. */
-    private record PrometheusScrape(java.util.function.Consumer<PrometheusMeterRegistry> meters) {
-        String text() {
-            var alone = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
-            meters.accept(alone);
-            return alone.scrape();
-        }
-    }
-
-    private static Map<String, String> told(String scraped) {
-        Map<String, String> kinds = new TreeMap<>();
-        FAMILY.matcher(scraped)
-                .results()
-                .filter(f -> !f.group(1).endsWith(SINGLE))
-                .forEach(f -> kinds.put(f.group(1), f.group(2)));
-        Map<String, Set<String>> labels = new TreeMap<>();
-        SAMPLE.matcher(scraped).results().forEach(sample -> LABEL.matcher(String.valueOf(sample.group(2)))
-                .results()
-                .map(label -> label.group(1))
-                .filter(label -> !"summary".equals(kinds.get(sample.group(1))))
-                .forEach(label -> labels.computeIfAbsent(sample.group(1), n -> new TreeSet<>())
-                        .add(label)));
-        kinds.replaceAll((name, kind) -> kind + " " + labels.getOrDefault(name, Set.of()));
-        return kinds;
-    }
-
-    private static Map<String, String> documented() throws Exception {
-        String section = Files.readString(Path.of("docs/operating.md"))
-                .split("### In a cluster")[1]
-                .split("monitoring/grafana")[0];
-        Map<String, String> rows = new TreeMap<>();
-        ROW.matcher(section).results().forEach(row -> {
-            Set<String> labels = new TreeSet<>();
-            Pattern.compile("`([a-z_]+)`").matcher(row.group(3)).results().forEach(l -> labels.add(l.group(1)));
-            rows.put(row.group(1), row.group(2) + " " + labels);
-        });
-        return rows;
     }
 
     @Test

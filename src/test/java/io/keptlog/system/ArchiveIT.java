@@ -35,7 +35,7 @@ class ArchiveIT {
     private static final Duration PATIENCE = Duration.ofMinutes(2);
     private static final String LEVEL = "Keptlog-Durability";
     private static final int PARTITIONS = 2;
-    private static final Path PAGE = Path.of("docs/backup.md");
+    private static final Path PAGE = Path.of("docs/reference/metrics.md");
 
     @TempDir
     Path directory;

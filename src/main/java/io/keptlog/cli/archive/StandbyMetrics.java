@@ -60,14 +60,18 @@ final class StandbyMetrics implements AutoCloseable {
         Instant moment = status.moment();
         return gauge(
                         "behind_seconds",
-                        "Time since the standby last had everything that the archive had.",
+                        "Time since the standby last had everything that the archive had. It does not grow while the server is idle,"
+                                + " and needs no correct clock.",
                         seconds(status.behind().toMillis()))
                 + gauge("behind_bytes", "What is left to fetch of the newest known commit.", status.behindBytes())
-                + gauge("failing", "1 if the last attempt to catch up failed.", status.failure() == null ? 0 : 1)
+                + gauge(
+                        "failing",
+                        "1 if the last attempt to catch up failed; the standby's output says why.",
+                        status.failure() == null ? 0 : 1)
                 + gauge("commit", "The newest commit that the standby has; 0 before the first.", status.commit())
                 + gauge(
                         "moment_timestamp_seconds",
-                        "The moment of that commit, by the server's clock.",
+                        "The moment of the newest commit that the standby has, by the server's clock; 0 before the first.",
                         seconds(moment == null ? 0 : moment.toEpochMilli()));
     }
 

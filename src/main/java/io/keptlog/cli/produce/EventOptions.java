@@ -20,7 +20,9 @@ final class EventOptions {
             names = "--key-from",
             paramLabel = "POINTER",
             description =
-                    "Take each message's key from its JSON, for example /customer/id. The key chooses the partition.")
+                    "Take each message's key from its JSON, for example /customer/id. The key chooses the partition."
+ + " A number counts as its text. A message without that member has no key, and gets a warning. Input that is not JSON"
+ + " ends the command.")
     @Nullable
     String keyFrom;
 
@@ -36,7 +38,8 @@ final class EventOptions {
             names = "--content-type",
             paramLabel = "TYPE",
             description =
-                    "Content type of every message. Default with --split or --key-from: application/json for JSON.")
+                    "Content type of every message. Default with --split or --key-from: application/json for JSON."
+ + " Other lines get text/plain, and other whole files none.")
     @Nullable
     String contentType;
 
@@ -44,7 +47,8 @@ final class EventOptions {
             names = "--deliver-at",
             paramLabel = "TIME",
             converter = MomentConverter.class,
-            description = "Workers get the messages no earlier than this, such as 2026-12-24T18:00:00Z.")
+            description = "Workers get the messages no earlier than this, such as 2026-12-24T18:00:00Z."
+ + " The time needs a zone.")
     @Nullable
     Instant deliverAt;
 
@@ -52,7 +56,8 @@ final class EventOptions {
             names = "--deliver-after",
             paramLabel = "TIME",
             converter = Time.class,
-            description = "Workers get each message no earlier than so long after it was read, such as 15m.")
+            description = "Workers get each message no earlier than so long after it was read, such as 15m."
+ + " This machine's clock counts.")
     @Nullable
     Duration deliverAfter;
 

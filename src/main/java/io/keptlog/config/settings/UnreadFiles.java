@@ -27,7 +27,8 @@ public final class UnreadFiles {
 
     public static List<Path> find(ConfigurableEnvironment environment) {
         List<String> read = SettingsSources.files(environment);
-        return Stream.concat(Stream.of(Path.of(""), Path.of("config")), SettingsSources.jarDirectory(environment).stream())
+        return Stream.concat(
+                        Stream.of(Path.of(""), Path.of("config")), SettingsSources.jarDirectory(environment).stream())
                 .map(directory -> directory.toAbsolutePath().normalize())
                 .distinct()
                 .flatMap(UnreadFiles::candidates)
@@ -38,7 +39,9 @@ public final class UnreadFiles {
     /** A directory that is missing or cannot be listed has none. */
     private static Stream<Path> candidates(Path directory) {
         return Stream.of(Objects.requireNonNullElse(directory.toFile().list(), new String[0]))
-                .filter(LIKE_SETTINGS.asMatchPredicate().and(USUAL.asMatchPredicate().negate()))
+                .filter(LIKE_SETTINGS
+                        .asMatchPredicate()
+                        .and(USUAL.asMatchPredicate().negate()))
                 .sorted()
                 .map(directory::resolve)
                 .filter(Files::isRegularFile);

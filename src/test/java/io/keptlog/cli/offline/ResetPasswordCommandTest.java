@@ -131,7 +131,8 @@ class ResetPasswordCommandTest {
     @Test
     void theDirectoryFollowsTheEnvironment() {
         assertThat(DataDirOption.defaultDirectory(Map.of())).isEqualTo(Path.of("./data"));
-        assertThat(DataDirOption.defaultDirectory(Map.of("KEPTLOG_DATA_DIR", ""))).isEqualTo(Path.of("./data"));
+        assertThat(DataDirOption.defaultDirectory(Map.of("KEPTLOG_DATA_DIR", "")))
+                .isEqualTo(Path.of("./data"));
         assertThat(DataDirOption.defaultDirectory(Map.of("KEPTLOG_DATA_DIR", "/var/lib/keptlog")))
                 .isEqualTo(Path.of("/var/lib/keptlog"));
     }

@@ -9,8 +9,11 @@ import java.util.Optional;
 public final class ClusterStreamOptions {
     private ClusterStreamOptions() {}
 
+    public static List<TopicOption.OptionSpec> specs() {
+        return new StreamOptions(Optional.of(new QuorumPolicy(2, 2, 2))).specs();
+    }
+
     public static List<String> keys() {
-        return new StreamOptions(Optional.of(new QuorumPolicy(2, 2, 2)))
-                .specs().stream().map(spec -> spec.key()).toList();
+        return specs().stream().map(spec -> spec.key()).toList();
     }
 }
