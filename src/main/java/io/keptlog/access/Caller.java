@@ -23,6 +23,8 @@ import org.springframework.security.core.context.SecurityContextImpl;
 public record Caller(
         int userId, String username, @Nullable Session session, @Nullable String personalToken, @Nullable Url url)
         implements Principal {
+    public static final int NO_INBOX = 0;
+
     public Caller(int userId, String username, @Nullable Session session, @Nullable String personalToken) {
         this(userId, username, session, personalToken, null);
     }
@@ -31,10 +33,11 @@ public record Caller(
      * An inbox or a read link.
      *
      * @param share whose share of the limits its requests use
+     * @param inbox tells the inboxes in that share apart; {@link #NO_INBOX} for a read link
      * @param nanosLeft until it expires
      * @param recheck throws when the URL is no longer valid
      */
-    public record Url(int streamId, int topicId, int share, LongSupplier nanosLeft, Runnable recheck) {}
+    public record Url(int streamId, int topicId, int share, int inbox, LongSupplier nanosLeft, Runnable recheck) {}
 
     /**
      * A verified access token.
@@ -57,6 +60,11 @@ public record Caller(
     /** Whose share of the limits this request uses. */
     public int share() {
         return url == null ? userId : url.share();
+    }
+
+    /** The inbox whose part of that share it uses, or {@link #NO_INBOX}. */
+    public int inbox() {
+        return url == null ? NO_INBOX : url.inbox();
     }
 
     @Override

@@ -10,7 +10,10 @@ import io.keptlog.service.users.UserService;
 
 /** Authenticates the requests to inboxes. A right secret never meets the login throttle, so that wrong ones cannot lock it out. Thread-safe. */
 public final class InboxAccess {
-    /** Negative, and far from the ids of users also in the low 16 bits, by which requests are counted. */
+    /**
+     * All inboxes of a user have one share, apart from the user's own. These bits make its id negative, and far from the ids of users also in
+     * the low 16 bits, by which requests are counted.
+     */
     private static final int SHARE_BITS = 0x8000_8000;
 
     private final InboxService inboxes;
@@ -49,8 +52,9 @@ public final class InboxAccess {
             }
             var unused = creator(inbox);
         };
-        int share = inbox.entry().sha256Hex().hashCode() | SHARE_BITS;
-        var url = new Caller.Url(inbox.streamId(), inbox.topicId(), share, () -> Long.MAX_VALUE, recheck);
+        int part = inbox.entry().sha256Hex().hashCode() | Integer.MIN_VALUE;
+        var url = new Caller.Url(
+                inbox.streamId(), inbox.topicId(), creator.id() ^ SHARE_BITS, part, () -> Long.MAX_VALUE, recheck);
         return new Caller(creator.id(), creator.username(), null, null, url);
     }
 

@@ -121,6 +121,7 @@ public final class ReadLinks {
                 link.streamId(),
                 link.topicId(),
                 user.id(),
+                Caller.NO_INBOX,
                 () -> TimeUnit.MICROSECONDS.toNanos(link.expiryAtMicros() - Micros.now(clock)),
                 () -> {
                     var unused = creator(link);

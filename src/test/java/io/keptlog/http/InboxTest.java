@@ -12,6 +12,7 @@ import io.keptlog.system.harness.Reply;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -239,6 +240,25 @@ class InboxTest extends EventsFixture {
             slow.forEach(RawSocket::close);
         }
         assertThat(payloads()).containsExactly("other", "creator");
+    }
+
+    @Test
+    void manyInboxesOfAUserGetNoMoreThanOneShare() {
+        List<String> inboxes = IntStream.rangeClosed(0, ServerTest.REQUESTS_PER_USER)
+                .mapToObj(i -> inbox("{'name': 'i" + i + "', 'split': 'lines'}"))
+                .toList();
+        List<RawSocket> slow = new ArrayList<>();
+        try {
+            for (String inbox : inboxes) {
+                slow.add(new RawSocket(port).send(RawSocket.head("POST", inbox, "Content-Length: 100") + "\r\nslow "));
+            }
+            Await.until(
+                    "a refusal", Duration.ofSeconds(15), () -> listed().text().contains("too_many_requests"));
+            send("", "", "creator").expect(201);
+            slow.forEach(sender -> sender.send("x".repeat(95)).read());
+        } finally {
+            slow.forEach(RawSocket::close);
+        }
     }
 
     @ParameterizedTest

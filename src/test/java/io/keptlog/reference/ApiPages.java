@@ -110,7 +110,8 @@ final class ApiPages {
         ofRequests.forEach(
                 (name, uses) -> uses.forEach((text, routes) -> page.row(code(name), joined(routes), Page.plain(text))));
         page.heading(2, "Replies")
-                .paragraph("Web pages of an allowed origin can read all of them. Where no request is named, the meaning says when it comes.")
+                .paragraph(
+                        "Web pages of an allowed origin can read all of them. Where no request is named, the meaning says when it comes.")
                 .table("header", "requests", "meaning");
         ofReplies.remove(ReplyHeader.WARNING.wireName());
         for (ReplyHeader header : ReplyHeader.values()) {

@@ -89,7 +89,8 @@ final class CommandsPage {
         List<? extends ArgSpec> shown = arguments.filter(one -> !one.hidden()).toList();
         if (!shown.isEmpty()) {
             page.table("argument", "meaning");
-            shown.forEach(one -> page.row(code(name(one)), text(one.description()) + (isRequiredOption(one) ? " Required." : "")));
+            shown.forEach(one ->
+                    page.row(code(name(one)), text(one.description()) + (isRequiredOption(one) ? " Required." : "")));
         }
     }
 
@@ -100,7 +101,10 @@ final class CommandsPage {
 
     private static String name(ArgSpec argument) {
         if (argument instanceof OptionSpec option) {
-            return String.join(", ", option.names()) + (option.typeInfo().isBoolean() ? "" : " " + option.paramLabel().replaceFirst("^<.*>$", "VALUE"));
+            return String.join(", ", option.names())
+                    + (option.typeInfo().isBoolean()
+                            ? ""
+                            : " " + option.paramLabel().replaceFirst("^<.*>$", "VALUE"));
         }
         return argument.paramLabel();
     }

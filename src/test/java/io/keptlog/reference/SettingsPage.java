@@ -41,8 +41,9 @@ final class SettingsPage {
 
     private static void section(Page page, String title, String prefix, Class<?> type) {
         page.heading(2, title).table(COLUMNS);
-        Iterator<Parameter> parameters =
-                List.of(BeanUtils.getResolvableConstructor(type).getParameters()).iterator();
+        Iterator<Parameter> parameters = List.of(
+                        BeanUtils.getResolvableConstructor(type).getParameters())
+                .iterator();
         for (RecordComponent setting : type.getRecordComponents()) {
             DefaultValue given = parameters.next().getAnnotation(DefaultValue.class);
             if (!setting.getType().isRecord()) {

@@ -239,7 +239,7 @@ final class JobCommands {
     @Command(
             name = "retry",
             description = "Hands out dead letters again, or waiting jobs now. Only this group gets them."
- + " With --state, it ends after as many jobs as there were at its start.",
+                    + " With --state, it ends after as many jobs as there were at its start.",
             footer = "Example: keptlog group retry shop orders billing --state dead")
     static final class RetryJobs extends Decision {
         RetryJobs() {

@@ -50,14 +50,14 @@ public final class RestoreCommand implements Callable<Integer> {
             paramLabel = "TIME",
             converter = MomentConverter.class,
             description = "The newest moment at or before this time, such as 2026-12-24T18:00:00Z."
- + " This undoes a purge or a deletion, up to the last commit before it.")
+                    + " This undoes a purge or a deletion, up to the last commit before it.")
     private @Nullable Instant until;
 
     @Option(
             names = "--commit",
             paramLabel = "NUMBER",
             description = "The moment with this number in 'keptlog archive list', whatever its time."
- + " Use it instead of --until after a wrong clock.")
+                    + " Use it instead of --until after a wrong clock.")
     private @Nullable Long commit;
 
     @Option(
@@ -65,30 +65,29 @@ public final class RestoreCommand implements Callable<Integer> {
             arity = "2",
             paramLabel = "STREAM TOPIC",
             hideParamSyntax = true,
-            description = "Only this topic, with its groups and offsets, and all users."
- + " Not with --take-over.")
+            description = "Only this topic, with its groups and offsets, and all users." + " Not with --take-over.")
     private List<String> topic = new ArrayList<>();
 
     @Option(
             names = "--accept-loss",
             description =
                     "Goes on without what is missing or damaged in the archive, and without messages that are too large for a cluster."
- + " Those messages become a gap, and later ones keep their offsets. Behind a damaged commit, it goes back to the last"
- + " intact one.")
+                            + " Those messages become a gap, and later ones keep their offsets. Behind a damaged commit, it goes back to the last"
+                            + " intact one.")
     private boolean acceptLoss;
 
     @Option(
             names = "--take-over",
             description = "Fences the old server, and lets the new directory or cluster continue the archive."
- + " The fence comes first, so without --until the result has all that was ever called archived. The fence stays even if"
- + " the restore fails.")
+                    + " The fence comes first, so without --until the result has all that was ever called archived. The fence stays even if"
+                    + " the restore fails.")
     private boolean takeOver;
 
     @Option(
             names = "--follow",
             description =
                     "Runs a standby: keeps the directory or cluster current until it is stopped. --take-over then fetches only the rest."
- + " Not with the options that choose a moment or a topic, or accept a loss.")
+                            + " Not with the options that choose a moment or a topic, or accept a loss.")
     private boolean follow;
 
     @Option(

@@ -44,8 +44,8 @@ import picocli.CommandLine.Option;
 @Command(
         name = "repair",
         description = "Repairs a damaged partition and keeps a copy of its old files. Stop the server first."
- + " It needs as much free space as it keeps, and moves the old files to quarantine/. If it is interrupted, run it"
- + " again.",
+                + " It needs as much free space as it keeps, and moves the old files to quarantine/. If it is interrupted, run it"
+                + " again.",
         footer = "Exit code: 0 repaired or not damaged, 1 refused or failed; nothing was changed then.")
 public final class RepairCommand implements Callable<Integer> {
     static final int DONE = 0;

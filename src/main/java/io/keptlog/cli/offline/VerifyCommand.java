@@ -20,8 +20,8 @@ import picocli.CommandLine.Mixin;
         name = "verify",
         description = "Checks every frame, index, checkpoint and journal of a data directory and lists the damage."
                 + " Read-only; the server may be running."
- + " DAMAGE marks data that was once intact, CRASH what is normal after a crash and is cut at the next start, and NOTE"
- + " the rest.",
+                + " DAMAGE marks data that was once intact, CRASH what is normal after a crash and is cut at the next start, and NOTE"
+                + " the rest.",
         footer = "Exit code: 0 no damage, 1 damage found, 2 the directory can't be read.")
 public final class VerifyCommand implements Callable<Integer> {
     static final int CLEAN = 0;

@@ -21,8 +21,8 @@ final class EventOptions {
             paramLabel = "POINTER",
             description =
                     "Take each message's key from its JSON, for example /customer/id. The key chooses the partition."
- + " A number counts as its text. A message without that member has no key, and gets a warning. Input that is not JSON"
- + " ends the command.")
+                            + " A number counts as its text. A message without that member has no key, and gets a warning. Input that is not JSON"
+                            + " ends the command.")
     @Nullable
     String keyFrom;
 
@@ -39,7 +39,7 @@ final class EventOptions {
             paramLabel = "TYPE",
             description =
                     "Content type of every message. Default with --split or --key-from: application/json for JSON."
- + " Other lines get text/plain, and other whole files none.")
+                            + " Other lines get text/plain, and other whole files none.")
     @Nullable
     String contentType;
 
@@ -48,7 +48,7 @@ final class EventOptions {
             paramLabel = "TIME",
             converter = MomentConverter.class,
             description = "Workers get the messages no earlier than this, such as 2026-12-24T18:00:00Z."
- + " The time needs a zone.")
+                    + " The time needs a zone.")
     @Nullable
     Instant deliverAt;
 
@@ -57,7 +57,7 @@ final class EventOptions {
             paramLabel = "TIME",
             converter = Time.class,
             description = "Workers get each message no earlier than so long after it was read, such as 15m."
- + " This machine's clock counts.")
+                    + " This machine's clock counts.")
     @Nullable
     Duration deliverAfter;
 

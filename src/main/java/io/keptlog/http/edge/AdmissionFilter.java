@@ -69,7 +69,7 @@ final class AdmissionFilter extends HttpFilter {
             return;
         }
         try {
-            if (budget.enter(caller.share())) {
+            if (budget.enter(caller.share(), caller.inbox())) {
                 HttpProtocol.countsForUser(true);
                 serve(caller, kind, request, response, chain);
             } else {
@@ -77,7 +77,7 @@ final class AdmissionFilter extends HttpFilter {
             }
         } finally {
             HttpProtocol.countsForUser(false);
-            budget.leave(caller.share());
+            budget.leave(caller.share(), caller.inbox());
         }
     }
 
@@ -118,7 +118,7 @@ final class AdmissionFilter extends HttpFilter {
         ContentCoding coding = hasBody(request) ? coding(request, response, messages) : null;
         if (caller != null && (kind == Body.EVENTS || kind == Body.SIGNED)) {
             // The handler admits the body, because the query or the action decides how it is read.
-            var body = new MessageBody(request, coding, settings, budget, caller.share());
+            var body = new MessageBody(request, coding, settings, budget, caller);
             return new Admitted(body, body);
         }
         if (!hasBody(request)) {
@@ -126,7 +126,7 @@ final class AdmissionFilter extends HttpFilter {
         }
         long declared = request.getContentLengthLong();
         if (caller != null && produce && (coding != null || (declared >= 0 && !isLines(request)))) {
-            var body = new MessageBody(request, coding, settings, budget, caller.share());
+            var body = new MessageBody(request, coding, settings, budget, caller);
             if (isLines(request)) {
                 body.admitWatchedLines();
             } else {

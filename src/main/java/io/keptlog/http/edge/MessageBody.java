@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.edge;
 
+import io.keptlog.access.Caller;
 import io.keptlog.domain.Limits;
 import io.keptlog.http.edge.BoundedRequest.Bounds;
 import io.keptlog.http.edge.BoundedRequest.LineLength;
@@ -30,7 +31,7 @@ public final class MessageBody extends HttpServletRequestWrapper implements Clos
     private final HttpServletRequest request;
     private final HttpSettings settings;
     private final RequestBudget budget;
-    private final int userId;
+    private final Caller caller;
     private final @Nullable ContentCoding coding;
     private RequestBudget.@Nullable Share share;
     private @Nullable ServletInputStream body;
@@ -43,13 +44,13 @@ public final class MessageBody extends HttpServletRequestWrapper implements Clos
             @Nullable ContentCoding coding,
             HttpSettings settings,
             RequestBudget budget,
-            int userId) {
+            Caller caller) {
         super(request);
         this.request = request;
         this.coding = coding;
         this.settings = settings;
         this.budget = budget;
-        this.userId = userId;
+        this.caller = caller;
     }
 
     /** The body of a request that sends events. Call {@link #admitWhole} or {@link #admitLines} before reading it. */
@@ -58,9 +59,9 @@ public final class MessageBody extends HttpServletRequestWrapper implements Clos
                 WebUtils.getNativeRequest(request, MessageBody.class), "the request was not admitted");
     }
 
-    /** The user, or the inbox, whose limits the request counts against. */
+    /** The user, or the inboxes of a user, whose limits the request counts against. */
     public int userId() {
-        return userId;
+        return caller.share();
     }
 
     /** {@link #reserve} of this request, if it has such a body. */
@@ -154,7 +155,7 @@ public final class MessageBody extends HttpServletRequestWrapper implements Clos
             throw bounds.tooLarge();
         }
         arraysBytes = RequestBudget.heldBy(Math.max(0, declared));
-        share = budget.take(userId, wantedBytes(), write);
+        share = budget.take(caller.share(), caller.inbox(), wantedBytes(), write);
         var bounded = new BoundedRequest(request, new SizeAndSpeed(bounds, System::nanoTime));
         Watch growing = (buffer, offset, length) -> {
             decodedBytes += length;
@@ -181,7 +182,7 @@ public final class MessageBody extends HttpServletRequestWrapper implements Clos
 
     private void admit(long heldBytes) {
         arraysBytes = heldBytes;
-        share = budget.take(userId, wantedBytes(), true);
+        share = budget.take(caller.share(), caller.inbox(), wantedBytes(), true);
     }
 
     /**

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.edge;
 
+import static io.keptlog.access.Caller.NO_INBOX;
+
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
@@ -9,6 +11,7 @@ import io.keptlog.domain.message.BufferPool;
 import java.io.Closeable;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicIntegerArray;
 
@@ -22,6 +25,9 @@ import java.util.concurrent.atomic.AtomicIntegerArray;
  * memory is left. Beyond that, a user can have at most half of what the others leave free, and cannot use the reserve. The reserve (an eighth of
  * the budget, but at least one full body and at most half of the budget) is for users who have little. Only many users with a full body each can
  * exhaust it; then all requests get 503 with Retry-After until one of these is done.
+ *
+ * <p>All inboxes of a user count as one more user, so that creating inboxes gains nothing. Within that share the same rule applies again: an
+ * inbox can have half of what the others leave free, so a sender that floods one leaves room for the rest.
  *
  * <p>Thread-safe. Counting requests needs no lock. Users whose ids differ by a multiple of 65,536 share a counter, which bounds its memory.
  */
@@ -44,6 +50,8 @@ public final class RequestBudget {
     private final AtomicIntegerArray requests = new AtomicIntegerArray(COUNTERS);
     private final AtomicInteger requestsOfAll = new AtomicInteger();
     private final Map<Integer, Held> byUser = new HashMap<>();
+    private final Map<Integer, Integer> requestsByInbox = new ConcurrentHashMap<>();
+    private final Map<Integer, Held> byInbox = new HashMap<>();
     private long heldBytes;
 
     /**
@@ -85,12 +93,32 @@ public final class RequestBudget {
      * @return whether the user is within the limit
      */
     boolean enter(int userId) {
+        return enter(userId, NO_INBOX);
+    }
+
+    /** @param inbox one of those that have the share {@code userId} */
+    boolean enter(int userId, int inbox) {
         int own = requests.incrementAndGet(userId & (COUNTERS - 1));
         int others = requestsOfAll.incrementAndGet() - own;
-        return own <= fewRequests || own <= (allRequests - others) / 2;
+        int limit = Math.max(fewRequests, (allRequests - others) / 2);
+        boolean inboxHasRoom =
+                inbox == NO_INBOX || isFairPart(requestsByInbox.merge(inbox, 1, Integer::sum), own, limit);
+        return inboxHasRoom && own <= limit;
+    }
+
+    /** Whether an inbox has at most half of what the others in its share leave free. */
+    private static boolean isFairPart(long ofInbox, long ofShare, long limitOfShare) {
+        return ofInbox <= Math.ceilDiv(limitOfShare - (ofShare - ofInbox), 2);
     }
 
     void leave(int userId) {
+        leave(userId, NO_INBOX);
+    }
+
+    void leave(int userId, int inbox) {
+        if (inbox != NO_INBOX) {
+            requestsByInbox.computeIfPresent(inbox, (id, count) -> count == 1 ? null : count - 1);
+        }
         requests.decrementAndGet(userId & (COUNTERS - 1));
         requestsOfAll.decrementAndGet();
     }
@@ -120,7 +148,7 @@ public final class RequestBudget {
         }
     }
 
-    /** What one user has taken. */
+    /** What one user or inbox has taken. */
     private record Held(long bytes, int writes) {
         private static final Held NOTHING = new Held(0, 0);
     }
@@ -128,11 +156,13 @@ public final class RequestBudget {
     /** What one request has taken until it is closed. Must be closed exactly once. Used by one thread. */
     final class Share implements Closeable {
         private final int userId;
+        private final int inbox;
         private final int writes;
         private long bytes;
 
-        private Share(int userId, long bytes, int writes) {
+        private Share(int userId, int inbox, long bytes, int writes) {
             this.userId = userId;
+            this.inbox = inbox;
             this.bytes = bytes;
             this.writes = writes;
         }
@@ -145,14 +175,14 @@ public final class RequestBudget {
         void growTo(long wantedBytes) {
             long more = wantedBytes - bytes;
             if (more > 0) {
-                reserve(userId, more, 0);
+                reserve(userId, inbox, bytes, more, 0);
                 bytes = wantedBytes;
             }
         }
 
         @Override
         public void close() {
-            add(userId, -bytes, -writes);
+            add(userId, inbox, -bytes, -writes);
         }
     }
 
@@ -161,27 +191,38 @@ public final class RequestBudget {
      * @param write whether this is a produce request
      * @throws KeptlogException SERVER_BUSY, TOO_MANY_IN_FLIGHT_WRITES: nothing was taken
      */
-    synchronized Share take(int userId, long bytes, boolean write) {
-        Held held = byUser.getOrDefault(userId, Held.NOTHING);
-        if (write && held.writes() >= writesPerUser) {
+    Share take(int userId, long bytes, boolean write) {
+        return take(userId, NO_INBOX, bytes, write);
+    }
+
+    synchronized Share take(int userId, int inbox, long bytes, boolean write) {
+        int ofUser = byUser.getOrDefault(userId, Held.NOTHING).writes() + 1;
+        int ofInbox = byInbox.getOrDefault(inbox, Held.NOTHING).writes() + 1;
+        if (write && (ofUser > writesPerUser || !isFairPart(ofInbox, ofUser, writesPerUser))) {
             throw KeptlogException.retryable(
                     ErrorCode.TOO_MANY_IN_FLIGHT_WRITES,
                     "This user has too many produce requests in progress; retry in 1 s.",
                     RETRY_SECONDS);
         }
         int writes = write ? 1 : 0;
-        reserve(userId, bytes, writes);
-        return new Share(userId, bytes, writes);
+        reserve(userId, inbox, 0, bytes, writes);
+        return new Share(userId, inbox, bytes, writes);
     }
 
-    private synchronized void reserve(int userId, long bytes, int writes) {
-        if (!hasRoom(byUser.getOrDefault(userId, Held.NOTHING).bytes(), bytes)) {
+    private synchronized void reserve(int userId, int inbox, long heldByRequest, long bytes, int writes) {
+        long heldByUser = byUser.getOrDefault(userId, Held.NOTHING).bytes();
+        long heldByInbox = byInbox.getOrDefault(inbox, Held.NOTHING).bytes();
+        // The only request of an inbox can be as large as that of a user.
+        boolean inboxHasRoom = heldByInbox <= heldByRequest
+                || heldByInbox + bytes <= fullBodyBytes
+                || isFairPart(heldByInbox + bytes, heldByUser + bytes, (totalBytes - heldBytes + heldByUser) / 2);
+        if (!inboxHasRoom || !hasRoom(heldByUser, bytes)) {
             throw KeptlogException.retryable(
                     ErrorCode.SERVER_BUSY,
                     "The server has no memory left for this request body; retry in " + RETRY_SECONDS + " s.",
                     RETRY_SECONDS);
         }
-        add(userId, bytes, writes);
+        add(userId, inbox, bytes, writes);
     }
 
     private boolean hasRoom(long heldByUser, long bytes) {
@@ -192,9 +233,16 @@ public final class RequestBudget {
         return heldByUser + bytes <= (free + heldByUser) / 2 && bytes <= free - reserveBytes;
     }
 
-    private synchronized void add(int userId, long bytes, int writes) {
+    private synchronized void add(int userId, int inbox, long bytes, int writes) {
         heldBytes += bytes;
-        byUser.compute(userId, (id, old) -> {
+        add(byUser, userId, bytes, writes);
+        if (inbox != NO_INBOX) {
+            add(byInbox, inbox, bytes, writes);
+        }
+    }
+
+    private static void add(Map<Integer, Held> all, int holder, long bytes, int writes) {
+        all.compute(holder, (id, old) -> {
             Held held = old == null ? Held.NOTHING : old;
             long now = held.bytes() + bytes;
             return now == 0 ? null : new Held(now, held.writes() + writes);

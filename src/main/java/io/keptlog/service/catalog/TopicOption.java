@@ -66,7 +66,7 @@ public enum TopicOption {
             false,
             "replicated or persisted",
             "What the success of a produce means."
- + " With replicated, the messages survive a crash of the server; with persisted, a power failure as well.",
+                    + " With replicated, the messages survive a crash of the server; with persisted, a power failure as well.",
             TopicOption::durability,
             o -> o.durability().wireName()),
     CONSUMER_OFFSET_DURABILITY(
@@ -121,7 +121,7 @@ public enum TopicOption {
             true,
             "a duration from 1 second to 30 days such as \"24h\", microseconds, or 0 for the server's default",
             "How long a request that sends events is recognised by its Idempotency-Key."
- + " Raising it does not bring back keys that have expired.",
+                    + " Raising it does not bring back keys that have expired.",
             text -> Quantities.micros(text).flatMap(TopicOption::idempotencyWindow),
             o -> Long.toString(TimeUnit.SECONDS.toMicros(IdempotencyWindow.seconds(o)))),
     STORED_COMPRESSION(
@@ -129,7 +129,7 @@ public enum TopicOption {
             true,
             "none, lz4 or zstd",
             "How new messages are compressed in storage: none, lz4 or zstd. Readers get the bytes that were sent."
- + " Stored messages stay as they are.",
+                    + " Stored messages stay as they are.",
             text -> StoredCompression.parse(text).map(StoredCompression::wireName),
             o -> o.storedCompression().wireName());
 

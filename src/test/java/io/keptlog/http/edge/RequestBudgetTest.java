@@ -2,6 +2,7 @@
 package io.keptlog.http.edge;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
@@ -11,6 +12,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Random;
+import java.util.function.IntPredicate;
 import org.junit.jupiter.api.Test;
 
 class RequestBudgetTest {
@@ -59,6 +61,48 @@ class RequestBudgetTest {
             budget.leave(1);
         }
         assertThat(budget.enter(1)).isTrue();
+    }
+
+    /** For each of 100 inboxes in turn, how often the attempt succeeds. */
+    private static List<Integer> exhaust(IntPredicate attempt) {
+        List<Integer> counts = new ArrayList<>();
+        for (int inbox = 1; inbox <= 100; inbox++) {
+            int count = 0;
+            while (attempt.test(inbox)) {
+                count++;
+            }
+            counts.add(count);
+        }
+        return counts.stream().filter(count -> count > 0).toList();
+    }
+
+    private static boolean takes(RequestBudget budget, int inbox, long bytes) {
+        return catchThrowableOfType(KeptlogException.class, () -> budget.take(-1, inbox, bytes, true)) == null;
+    }
+
+    @Test
+    void theInboxesOfAUserDivideOneShareAsUsersDivideTheWhole() {
+        var requests = new RequestBudget(TOTAL, BODY, 128, 1);
+        assertThat(exhaust(inbox -> {
+                    boolean entered = requests.enter(-1, inbox);
+                    if (!entered) {
+                        requests.leave(-1, inbox);
+                    }
+                    return entered;
+                }))
+                .containsExactly(32, 16, 8, 4, 2, 1, 1);
+        assertThat(exhaust(inbox -> takes(budget, inbox, BODY))).containsExactly(10, 5, 2, 1, 1, 1);
+        var writes = new RequestBudget(TOTAL, BODY, 1, 16);
+        assertThat(exhaust(inbox -> takes(writes, inbox, 1))).containsExactly(8, 4, 2, 1, 1);
+    }
+
+    @Test
+    void theOnlyRequestOfAnInboxCanGrowAsFarAsThatOfAUser() {
+        try (RequestBudget.Share share = budget.take(-1, 7, BODY, true)) {
+            share.growTo(budget.largestShare());
+            assertThat(takes(budget, 7, 1)).isFalse();
+        }
+        assertThat(exhaust(inbox -> takes(budget, inbox, BODY))).startsWith(10);
     }
 
     @Test
