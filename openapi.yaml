@@ -3539,16 +3539,18 @@ paths:
         required: true
         schema:
           type: string
-      - description: "One event for each line, for each element of a JSON array, or\
-          \ for the whole body. records is the binary form of docs/formats.md, whose\
-          \ content type is application/vnd.keptlog.records; a wrong checksum in it\
-          \ is 400 checksum_mismatch. By default the content type decides."
+      - description: "One event for each line, for each CSV record (whose quoted cells\
+          \ may have line breaks), for each element of a JSON array, or for the whole\
+          \ body. records is the binary form of docs/formats.md, whose content type\
+          \ is application/vnd.keptlog.records; a wrong checksum in it is 400 checksum_mismatch.\
+          \ By default the content type decides."
         in: query
         name: split
         schema:
           type: string
           enum:
           - lines
+          - csv
           - array
           - none
           - records
@@ -6494,7 +6496,7 @@ components:
           - "null"
           - integer
           format: int64
-          description: "Only for ndjson: the number of lines stored."
+          description: "Only for lines and CSV: the number of lines or records stored."
           example: 100000
     ConsumerId:
       type:
@@ -6665,7 +6667,7 @@ components:
           type:
           - string
           - "null"
-          description: "lines, array or none. By default the content type decides."
+          description: "lines, csv, array or none. By default the content type decides."
       required:
       - name
     CreatePartitions:

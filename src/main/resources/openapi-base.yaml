@@ -283,9 +283,9 @@ paths:
         - name: split
           in: query
           description: >-
-            One event for each line, for each element of a JSON array, or for the whole body. records is the binary form of docs/formats.md, whose
+            One event for each line, for each CSV record (whose quoted cells may have line breaks), for each element of a JSON array, or for the whole body. records is the binary form of docs/formats.md, whose
             content type is application/vnd.keptlog.records; a wrong checksum in it is 400 checksum_mismatch. By default the content type decides.
-          schema: {type: string, enum: [lines, array, none, records]}
+          schema: {type: string, enum: [lines, csv, array, none, records]}
         - {name: key, in: query, description: The key of all events. It chooses their partition., schema: {type: string}}
         - {name: key_from, in: query, description: "A JSON pointer to each event's key, such as /customer/id.", schema: {type: string}}
         - name: partition_id
@@ -944,7 +944,7 @@ components:
           type: [integer, "null"]
           format: int64
           example: 100000
-          description: "Only for ndjson: the number of lines stored."
+          description: "Only for lines and CSV: the number of lines or records stored."
     Confirmation:
       type: object
       description: Where the messages are and which failures they survive (the receipt).

@@ -12,6 +12,7 @@ const SPLITS = [
   ['none', 'One event for each request'],
   ['array', 'One event for each element of a JSON array'],
   ['lines', 'One event for each line'],
+  ['csv', 'One event for each CSV record'],
 ];
 
 /** @param {{params: Record<string, string>, signal: AbortSignal, again: () => void}} page */

@@ -145,6 +145,24 @@ class EventCommandsTest {
     }
 
     @Test
+    void csvIsSplitByItsRecordsOnRequestAndOtherwiseGetsAWarning() {
+        byte[] csv = "\uFEFF\"id\";note\r\n1;\"two\r\n\r\nlines\"\r\n\r\n2;5\" disk".getBytes(UTF_8);
+        CommandRun run = assertLikeTheApi("--split csv --key k", "split=csv&key=k", "text/csv; charset=utf-8", csv);
+        assertThat(run.out()).startsWith("3 messages stored in");
+        assertThat(run.err()).doesNotContain("line break");
+
+        String topic = root.newTopic(1);
+        for (String options : List.of("--partition 0", "--split lines")) {
+            CommandRun byLines = produce(topic, options, csv);
+            assertThat(byLines.exitCode()).isZero();
+            assertThat(byLines.err()).contains("line 2 of the input", "--split csv");
+        }
+        CommandRun unclosed = produce(topic, "--split csv", "a\n\"b\nc\n".getBytes(UTF_8));
+        assertThat(unclosed.exitCode()).isOne();
+        assertThat(unclosed.err()).contains("line 2", "never closed");
+    }
+
+    @Test
     void aKeyIsStoredOnlyIfOneIsGiven() throws IOException {
         String topic = root.newTopic(1);
         String name = root.newUser("{'global': {'send_messages': true}}");

@@ -70,7 +70,7 @@ public final class InboxCommand {
         @Option(
                 names = "--split",
                 paramLabel = "HOW",
-                description = "lines, array or none. Default: the content type decides.")
+                description = "lines, csv, array or none. Default: the content type decides.")
         private @Nullable String split;
 
         @Override

@@ -12,6 +12,7 @@ import picocli.CommandLine.Option;
 final class EventOptions {
     enum Split {
         lines,
+        csv,
         array,
         none
     }
@@ -30,7 +31,7 @@ final class EventOptions {
             names = "--split",
             paramLabel = "HOW",
             description =
-                    "lines (without CR and empty lines), array (each element of a JSON array) or none (like --whole).")
+                    "lines (without CR and empty lines), csv (each record, also with line breaks in quoted cells), array (each element of a JSON array) or none (like --whole).")
     @Nullable
     Split split;
 

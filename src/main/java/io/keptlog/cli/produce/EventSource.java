@@ -27,6 +27,7 @@ final class EventSource {
     private static final int START_BYTES = 256;
     private static final String JSON = "application/json";
     private static final String TEXT = "text/plain; charset=utf-8";
+    private static final String CSV = "text/csv; charset=utf-8";
 
     private final Split split;
     private final @Nullable JsonPointer keyFrom;
@@ -51,6 +52,7 @@ final class EventSource {
     void read(InputStream in, String source, Sink sink) throws IOException {
         switch (split) {
             case lines -> lines(in, source, sink);
+            case csv -> records(in, source, sink);
             case array -> elements(in, source, sink);
             case none -> whole(in, source, sink);
         }
@@ -74,6 +76,14 @@ final class EventSource {
                 }
                 begin = end + 1;
             }
+        }
+    }
+
+    private void records(InputStream in, String source, Sink sink) throws IOException {
+        var records = new CsvRecords(in, source);
+        for (byte[] record = next(records::next, source); record.length > 0; record = next(records::next, source)) {
+            long line = records.line();
+            add(record, () -> "The record in line " + line + " of " + source, sink);
         }
     }
 
@@ -134,6 +144,9 @@ final class EventSource {
     private @Nullable String typeOf(byte[] payload) {
         if (contentType != null) {
             return contentType;
+        }
+        if (split == Split.csv) {
+            return CSV;
         }
         if (keyFrom != null || split == Split.array || JsonKeys.isDocument(payload)) {
             return JSON;

@@ -198,6 +198,9 @@ public final class ProduceCommand extends ServerCommand {
         if (key != null && events.keyFrom != null) {
             throw nothingSent("use either --key or --key-from, not both");
         }
+        if (events.split == EventOptions.Split.csv && events.keyFrom != null) {
+            throw nothingSent("--key-from needs JSON, so it cannot be combined with --split csv");
+        }
         if (key != null && key.contains("\uFFFD")) {
             throw nothingSent("--key is not text in this locale. Set LC_ALL=C.UTF-8");
         }

@@ -79,7 +79,9 @@ final class TextInput {
                 if (start.startsWith(UTF_8_MARK)) {
                     in.readNBytes(UTF_8_MARK.length());
                 }
-                return in;
+                boolean byLines = split == null || split == EventOptions.Split.lines;
+                boolean json = start.startsWith("{") || start.startsWith("[");
+                return byLines && !json ? new CsvWatch(in, source, notes) : in;
             }
         }
         throw notText(source, "compressed many times", "");

@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 final class ContentTypes {
     static final String JSON = "application/json";
     static final String TEXT = "text/plain";
+    static final String CSV = "text/csv";
     static final String CLOUDEVENTS_BATCH = "application/cloudevents-batch+json";
 
     private static final Set<String> NDJSON = Set.of(

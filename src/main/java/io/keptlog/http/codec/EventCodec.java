@@ -35,8 +35,11 @@ public final class EventCodec {
      * @param notJson how many lines are stored as text although the content type promises JSON
      * @param firstNotJson how many lines came before the first of them
      * @param oneLineWithCr whether the body is a single line that has a CR in it
+     * @param firstSplitCell the line, counted from 1, of the first quoted CSV cell that was split at a line break; 0 if there was none
      */
-    public record Doubts(long withoutKey, long notJson, long firstNotJson, boolean oneLineWithCr) {}
+    public record Doubts(long withoutKey, long notJson, long firstNotJson, boolean oneLineWithCr, long firstSplitCell) {
+        public static final Doubts NONE = new Doubts(0, 0, 0, false, 0);
+    }
 
     /**
      * Gives the events of a body to the sink. After an error, the sink may have got some of them.
@@ -82,7 +85,7 @@ public final class EventCodec {
         String type = form.shared().contentType();
         if (form.split() == Split.NONE) {
             splitter.single(whole.bytes(), whole.length());
-        } else if (form.split() == Split.LINES || form.split() == Split.ARRAY) {
+        } else if (form.split().isByLines() || form.split() == Split.ARRAY) {
             pieces(new ByteArrayInputStream(whole.bytes(), 0, whole.length()), form, splitter, memory);
         } else if (form.split() == Split.RECORDS) {
             splitter.records(whole.bytes(), whole.length());
@@ -108,10 +111,11 @@ public final class EventCodec {
             }
             return;
         }
-        try (var lines = new TextLines(text, bodyMaxBytes, pool, memory)) {
+        try (var lines = new TextLines(text, splitter.kindOfLines(), bodyMaxBytes, pool, memory)) {
             while (lines.next()) {
                 splitter.line(lines.piece, lines.length, lines.index());
             }
+            splitter.noteSplitCell(lines.firstSplitCell());
         }
     }
 

@@ -23,11 +23,17 @@ public record EventForm(
     public enum Split {
         NONE,
         LINES,
+        /** Like lines, but a quoted cell may have line breaks. */
+        CSV,
         ARRAY,
         /** The {@code events} of an object as a read returns it. */
         EVENTS,
         /** The {@link BinaryForm}. */
         RECORDS;
+
+        public boolean isByLines() {
+            return this == LINES || this == CSV;
+        }
 
         /** The way that a content type asks for. */
         public static Split of(@Nullable String contentType) {
@@ -43,7 +49,7 @@ public record EventForm(
 
     /** Whether the body may be endless. */
     public boolean isStreamed() {
-        return (split == Split.LINES || split == Split.ARRAY) && !atomic;
+        return (split.isByLines() || split == Split.ARRAY) && !atomic;
     }
 
     /** Whether each event must be read as JSON. */

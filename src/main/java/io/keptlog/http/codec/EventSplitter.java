@@ -5,6 +5,7 @@ import com.google.common.primitives.Bytes;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.http.codec.EventForm.Split;
 import io.keptlog.http.codec.MessageIds.RandomIds;
 import io.keptlog.service.send.EventSink;
 import java.util.Objects;
@@ -33,6 +34,7 @@ final class EventSplitter {
     private long notJson;
     private long firstNotJson;
     private boolean firstHasCr;
+    private long firstSplitCell;
 
     /** The attributes of lines that are JSON, and of those that are not. */
     private record LineTypes(EventAttributes json, EventAttributes other) {}
@@ -46,7 +48,22 @@ final class EventSplitter {
     }
 
     EventCodec.Doubts doubts() {
-        return new EventCodec.Doubts(withoutKey, notJson, firstNotJson, firstHasCr && events == 1);
+        return new EventCodec.Doubts(withoutKey, notJson, firstNotJson, firstHasCr && events == 1, firstSplitCell);
+    }
+
+    void noteSplitCell(long line) {
+        firstSplitCell = line;
+    }
+
+    TextLines.Kind kindOfLines() {
+        if (form.split() == Split.CSV) {
+            return TextLines.Kind.CSV_RECORDS;
+        }
+        return promisesJson() ? TextLines.Kind.JSON_LINES : TextLines.Kind.OTHER_LINES;
+    }
+
+    private boolean promisesJson() {
+        return ContentTypes.isNdjson(type) || ContentTypes.isJson(type);
     }
 
     void single(byte[] body, int length) {
@@ -61,11 +78,13 @@ final class EventSplitter {
         if (lineTypes == null) {
             lineTypes = lineTypes();
         }
-        boolean shouldBeJson = ContentTypes.isNdjson(type) || ContentTypes.isJson(type);
+        boolean csv = form.split() == Split.CSV;
+        boolean shouldBeJson = !csv && promisesJson();
         if (shouldBeJson && isBlank(line, length)) {
             return;
         }
-        boolean mayBeJson = shouldBeJson || (ContentTypes.saysNothing(type) && (line[0] == '{' || line[0] == '['));
+        boolean mayBeJson =
+                shouldBeJson || (!csv && ContentTypes.saysNothing(type) && (line[0] == '{' || line[0] == '['));
         EventAttributes attributes;
         try {
             boolean json = (mayBeJson || form.hasPointer()) && isJson(line, length);
@@ -94,11 +113,11 @@ final class EventSplitter {
     private LineTypes lineTypes() {
         String sent =
                 ContentTypes.inUtf8(Objects.requireNonNullElse(form.shared().contentType(), ""));
-        boolean keepsType =
-                !ContentTypes.isNdjson(type) && !ContentTypes.isJson(type) && !ContentTypes.saysNothing(type);
+        boolean keepsType = !promisesJson() && !ContentTypes.saysNothing(type);
+        String otherwise = form.split() == Split.CSV ? ContentTypes.CSV : ContentTypes.TEXT;
         return new LineTypes(
                 form.shared().withContentType(ContentTypes.isJson(type) ? sent : ContentTypes.JSON),
-                form.shared().withContentType(keepsType ? sent : ContentTypes.TEXT));
+                form.shared().withContentType(keepsType ? sent : otherwise));
     }
 
     /** Also finds the key. JSON that is too deep for that is refused, because its event would silently go to another partition. */

@@ -36,6 +36,9 @@ public enum Warning {
     NOT_TEXT(
             "An ndjson body for `…/messages` begins like gzip, zstd, UTF-16 or UTF-32, and was split at its line feeds as it is. Send"
                     + " UTF-8, and name a compression in `Content-Encoding`."),
+    CSV_LINE_BREAK(
+            "A body that was split into lines looks like CSV with a line break in a quoted cell, so one record became several"
+                    + " events. `split=csv` keeps records whole."),
     ONE_LINE("A body whose lines end in CR alone was stored as one event. Use LF or CRLF."),
     KEY_NOT_STORED(
             "A key chose the partition, but was not stored. Keys are stored once every broker of the cluster is upgraded."),

@@ -164,7 +164,7 @@ public class InboxController {
                     @JsonFormat(with = JsonFormat.Feature.ACCEPT_SINGLE_VALUE_AS_ARRAY)
                     @Schema(description = "Request headers to store with the events.")
                     List<@NotNull String> keepHeaders,
-            @Nullable @Schema(description = "lines, array or none. By default the content type decides.")
+            @Nullable @Schema(description = "lines, csv, array or none. By default the content type decides.")
                     String split) {}
 
     public record InboxInfo(

@@ -27,6 +27,16 @@ public record EventRules(
         @Nullable String idHeader,
         @Nullable KeyPointer idPointer,
         Set<String> keptHeaders) {
+    public EventRules {
+        if (split == Split.CSV && (keyFrom != null || idPointer != null)) {
+            String field = keyFrom != null ? "key_from" : "id_from";
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "'" + field + "' is a JSON pointer, which finds nothing in the records of split=csv.",
+                    field);
+        }
+    }
+
     /**
      * Takes the values of the parameters with these names. No header's name begins with a slash, and every pointer does.
      *
@@ -46,9 +56,10 @@ public record EventRules(
         return switch (text.toLowerCase(Locale.ROOT)) {
             case "none" -> Split.NONE;
             case "lines" -> Split.LINES;
+            case "csv" -> Split.CSV;
             case "array" -> Split.ARRAY;
             default -> throw new KeptlogException(
-                    ErrorCode.BAD_REQUEST, "'split' must be none, lines or array.", "split");
+                    ErrorCode.BAD_REQUEST, "'split' must be none, lines, csv or array.", "split");
         };
     }
 

@@ -169,7 +169,7 @@ public class SendEventsHandler {
         if (form.atomic()) {
             return ofAtomicBody;
         }
-        return form.split() == Split.LINES ? OF_LINES : ofWholeBody;
+        return form.split().isByLines() ? OF_LINES : ofWholeBody;
     }
 
     private void store(
@@ -183,7 +183,7 @@ public class SendEventsHandler {
                 ReplyHeader.STORED_COMPRESSION.set(
                         response, batches.compression().wireName());
             }
-            var doubts = new Doubts(0, 0, 0, false);
+            Doubts doubts = Doubts.NONE;
             KeptlogException failure = null;
             try {
                 doubts = read(body, form, batches);
@@ -191,7 +191,7 @@ public class SendEventsHandler {
                 failure = e;
             }
             Stored stored = batches.await();
-            Long lines = form.split() == Split.LINES ? Long.valueOf(stored.events()) : null;
+            Long lines = form.split().isByLines() ? Long.valueOf(stored.events()) : null;
             confirmations.requireStored(stored, failure, options, lines);
             if (batches.replaysDeadLetters()) {
                 warnOfDeadLetters(response);
@@ -215,6 +215,12 @@ public class SendEventsHandler {
         if (doubts.withoutKey() > 0) {
             Warning.NO_KEY.add(
                     response, "'key_from' found no key in " + doubts.withoutKey() + " of " + events + " events.");
+        }
+        if (doubts.firstSplitCell() > 0) {
+            Warning.CSV_LINE_BREAK.add(
+                    response,
+                    "A quoted cell that begins in line " + doubts.firstSplitCell()
+                            + " has a line break, so its record became several events. For CSV, send split=csv.");
         }
         if (doubts.oneLineWithCr()) {
             Warning.ONE_LINE.add(

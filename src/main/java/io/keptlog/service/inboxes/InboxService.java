@@ -76,6 +76,9 @@ public final class InboxService {
 
     public Created create(Identifier stream, Identifier topic, String name, int creatorId, Settings settings) {
         format.require(Format.JOBS, "Inboxes");
+        if ("csv".equals(settings.split())) {
+            format.require(Format.QUEUES, "Inboxes that split CSV");
+        }
         CatalogLookup.requireName(name, ErrorCode.BAD_REQUEST);
         if (name.equals(".") || name.equals("..")) {
             throw new KeptlogException(

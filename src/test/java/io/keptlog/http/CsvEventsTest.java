@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http;
+
+import static java.nio.charset.StandardCharsets.UTF_16;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A quoted cell of CSV may contain line breaks, so its records are not its lines. */
+class CsvEventsTest extends EventsFixture {
+    private static final String CSV = "id,note\r\n1,\"two\n\nlines, \"\"quoted\"\"\"\r\n\r\n2,a 5\" disk";
+    private static final String[] RECORDS = {"id,note", "1,\"two\n\nlines, \"\"quoted\"\"\"", "2,a 5\" disk"};
+
+    @ParameterizedTest
+    @ValueSource(strings = {"text/csv", "text/plain", ""})
+    void linesStayLinesButTheReplyWarns(String type) {
+        assertThat(send("?split=lines", type, CSV).expect(201).header("Keptlog-Warning"))
+                .startsWith("csv_line_break;")
+                .contains("line 2", "split=csv");
+        assertThat(payloads()).hasSize(4);
+    }
+
+    @Test
+    void strayQuotesInALogGetNoWarning() {
+        String log = "said, \"hello\nGET \"/a\" 200\n\"b\",\"c\"\n";
+        assertThat(send("?split=lines", "text/plain", log).expect(201).header("Keptlog-Warning"))
+                .isEmpty();
+    }
+
+    @Test
+    void eachRecordIsOneEvent() {
+        assertThat(send("?split=csv", "", CSV).has("/stored_lines", 3).header("Keptlog-Warning"))
+                .isEmpty();
+        assertThat(payloads()).containsExactly(RECORDS);
+        assertThat(each(read(""), "content_type")).containsOnly("'text/csv'");
+    }
+
+    @Test
+    void anInboxSplitsWhatASpreadsheetSavedAsUnicode() {
+        String inbox = root.post(topic + "/inboxes", "{'name': 'sheet', 'split': 'csv'}")
+                .expect(200)
+                .text("/path");
+        root.as(null)
+                .send("POST", inbox, "\"a\nb\"\tü\r\nc\t\"d\"\r\n".getBytes(UTF_16), "Content-Type", "text/csv")
+                .expect(201);
+        assertThat(payloads()).containsExactly("\"a\nb\"\tü", "c\t\"d\"");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"a\n1,\"open\n2,b\n", "a\n1,\"open\n2,\"b\"\n", "a\n1,\"by \\\"backslash\\\"\"\n"})
+    void quotesThatDoNotMatchAreRefusedWithTheirLine(String body) {
+        assertThat(send("?split=csv", "text/csv", body).refused(400).text("/reason"))
+                .contains("line 2");
+    }
+
+    @Test
+    void aRecordHasNoJsonPointers() {
+        send("?split=csv&key_from=/id", "text/csv", CSV).refused(400).has("/field", "key_from");
+        send("?split=csv&id_from=/id", "text/csv", CSV).refused(400).has("/field", "id_from");
+    }
+}
