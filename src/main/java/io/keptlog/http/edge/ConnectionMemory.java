@@ -18,10 +18,10 @@ public final class ConnectionMemory {
     public static final int CONNECTION_BYTES = 3 << 10;
     /** In addition for TLS: its engine and two buffers for records. */
     public static final int TLS_BYTES = 48 << 10;
-    /** In addition for a waiting poll or claim, or an event stream. */
-    public static final int WAITING_BYTES = 35 << 10;
+    /** In addition for a waiting poll or claim, or an event stream. More if {@link RequestBuffers} cannot shrink Tomcat's buffers. */
+    public static final int WAITING_BYTES = (TomcatFields.FOUND != null ? 35 : 108) << 10;
     /** In addition from the first byte of a request to the last of its reply, except while it waits. Bodies have their own share. */
-    public static final int BUSY_BYTES = 116 << 10;
+    public static final int BUSY_BYTES = (TomcatFields.FOUND != null ? 116 : 132) << 10;
 
     /** Read from a socket at once. With Tomcat's 8 KiB, a body of 1,000 × 256 B takes 46 system calls. A whole TLS record must fit. */
     static final int SOCKET_READ_BYTES = 17 << 10;

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.edge;
 
-import java.lang.invoke.MethodHandles;
-import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
 import java.util.Arrays;
@@ -21,7 +19,7 @@ import org.apache.tomcat.util.net.ApplicationBufferHandler;
 
 /**
  * The buffers that Tomcat keeps for a request, made small while the request waits. Tomcat would hold 73 KiB in them, and asynchronous servlets keep
- * them too. It has no setting for this, so four of its private fields are used; if a new version renames one, every request fails, and so do the tests.
+ * them too. It has no setting for this, so this needs {@link TomcatFields}. Without them, the buffers stay as they are.
  *
  * <p>An array that is given up here is never reused. So a reference to it that is overlooked costs memory, but reads the right bytes. Used by the
  * request's thread.
@@ -36,11 +34,6 @@ final class RequestBuffers {
     private static final int BODY_CHARS_MAX = 64;
 
     private static final byte[] NO_BYTES = {};
-
-    private static final VarHandle BODY_CHARS = field(InputBuffer.class, "cb");
-    private static final VarHandle REPLY = field(OutputBuffer.class, "bb");
-    private static final VarHandle FILTERS = field(Http11InputBuffer.class, "filterLibrary");
-    private static final VarHandle HEADERS = field(MimeHeaders.class, "headers");
 
     private final org.apache.coyote.Request head;
     private final Http11InputBuffer input;
@@ -79,28 +72,37 @@ final class RequestBuffers {
         input = (Http11InputBuffer) head.getInputBuffer();
         body = request.buffer();
         reply = response.buffer();
-        BODY_CHARS.set(body, CharBuffer.allocate(BODY_CHARS_MAX).limit(0));
+        if (TomcatFields.FOUND != null) {
+            TomcatFields.FOUND
+                    .bodyChars()
+                    .set(body, CharBuffer.allocate(BODY_CHARS_MAX).limit(0));
+        }
         reply.setBufferSize(REPLY_BYTES);
     }
 
     /** Nothing may be read or written during the wait. */
     void shrinkDuring(Runnable wait) {
+        TomcatFields fields = TomcatFields.FOUND;
+        if (fields == null) {
+            wait.run();
+            return;
+        }
         int inputBytes = input.getByteBuffer().capacity();
-        resizeInput(input.getByteBuffer().limit());
+        resizeInput(fields, input.getByteBuffer().limit());
         if (reply.isNew()) {
-            REPLY.set(reply, ByteBuffer.allocate(0));
+            fields.replyBytes().set(reply, ByteBuffer.allocate(0));
         }
         try {
             wait.run();
         } finally {
-            resizeInput(inputBytes);
+            resizeInput(fields, inputBytes);
             reply.setBufferSize(REPLY_BYTES);
         }
     }
 
     /** The parts of the request's head point into this buffer. */
     @SuppressWarnings("ByteBufferBackingArray") // Tomcat allocates it, and uses its array in the same way.
-    private void resizeInput(int bytes) {
+    private void resizeInput(TomcatFields fields, int bytes) {
         ByteBuffer old = input.getByteBuffer();
         byte[] from = old.array();
         byte[] to = Arrays.copyOf(from, bytes);
@@ -109,20 +111,20 @@ final class RequestBuffers {
                 new MessageBytes[] {head.requestURI(), head.queryString(), head.protocol(), head.serverName()}) {
             move(part, from, to);
         }
-        moveHeaders(from, to);
+        moveHeaders(fields, from, to);
         release(body);
-        for (InputFilter filter : (InputFilter[]) FILTERS.get(input)) {
+        for (InputFilter filter : (InputFilter[]) fields.inputFilters().get(input)) {
             if (filter instanceof ApplicationBufferHandler holder) {
                 release(holder);
             }
         }
     }
 
-    private void moveHeaders(byte[] from, byte[] to) {
+    private void moveHeaders(TomcatFields fields, byte[] from, byte[] to) {
         MimeHeaders headers = head.getMimeHeaders();
         int count = headers.size();
         // What an earlier request with more headers has left.
-        var entries = (Object[]) HEADERS.get(headers);
+        var entries = (Object[]) fields.headers().get(headers);
         Arrays.fill(entries, count, entries.length, null);
         for (int i = 0; i < count; i++) {
             move(headers.getName(i), from, to);
@@ -144,15 +146,6 @@ final class RequestBuffers {
         ByteBuffer view = holder.getByteBuffer();
         if (view != null && view.capacity() > 0 && !view.hasRemaining()) {
             holder.setByteBuffer(ByteBuffer.wrap(NO_BYTES));
-        }
-    }
-
-    private static VarHandle field(Class<?> owner, String name) {
-        try {
-            return MethodHandles.privateLookupIn(owner, MethodHandles.lookup())
-                    .unreflectVarHandle(owner.getDeclaredField(name));
-        } catch (ReflectiveOperationException e) {
-            throw new LinkageError("This version of Tomcat has no field " + owner.getName() + "." + name, e);
         }
     }
 }
