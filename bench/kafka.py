@@ -121,7 +121,8 @@ def as_packaged(jar: str, directory: str) -> str:
     home = pathlib.Path(directory, "server")
     subprocess.run([run.JAVA, "-Djarmode=tools", "-jar", jar, "extract", "--destination", str(home)], check=True)
     unpacked = str(home / pathlib.Path(jar).name)
-    training = [run.JAVA, f"-XX:AOTCacheOutput={home}/keptlog.aot", "-cp", unpacked, "io.keptlog.TrainingRun", "10", "single"]
+    portable = ["-XX:+UnlockDiagnosticVMOptions", "-XX:-AOTAdapterCaching", "-XX:-AOTStubCaching"]
+    training = [run.JAVA, *portable, f"-XX:AOTCacheOutput={home}/keptlog.aot", "-cp", unpacked, "io.keptlog.TrainingRun", "10", "single"]
     with open(TARGET / "bench-training.log", "wb") as log:
         subprocess.run(training, cwd=home, stdout=log, stderr=log, check=True)
     return unpacked

@@ -36,7 +36,8 @@ import tools.jackson.databind.json.JsonMapper;
  *
  * <pre>java -XX:AOTCacheOutput=keptlog.aot -cp keptlog.jar io.keptlog.TrainingRun [SECONDS [single]]</pre>
  *
- * <p>Each load lasts for SECONDS, 10 by default. With {@code single}, there is no cluster.
+ * <p>Each load lasts for SECONDS, 10 by default. With {@code single}, there is no cluster. For a cache that other machines will use, add the options
+ * that {@code src/packaging/assemble} calls portable.
  */
 final class TrainingRun {
     private static final String HOST = "127.0.0.1";

@@ -50,7 +50,18 @@ class ClientCacheIT {
         }
         Path cache = client.resolve(Files.readString(client.resolve("current")).strip())
                 .resolve("keptlog.aot");
-        assertThat(cache).isNotEmptyFile();
+        assertThat(Shell.run(
+                        ServerProcess.java(),
+                        PortableCachesIT.LOG_MACHINE_CODE,
+                        "-XX:+UseSerialGC",
+                        "--enable-native-access=ALL-UNNAMED",
+                        "-XX:AOTMode=on",
+                        "-XX:AOTCache=" + cache,
+                        "-cp",
+                        cache.resolveSibling("keptlog.jar").toString(),
+                        "io.keptlog.cli.Commands",
+                        "--version"))
+                .doesNotContain(PortableCachesIT.MACHINE_CODE);
         Files.delete(target.resolve("keptlog.jar"));
         Files.createFile(target.resolve("keptlog.jar")).toFile().setLastModified(0);
         assertThat(keptlog("--help")).isEqualTo(help);

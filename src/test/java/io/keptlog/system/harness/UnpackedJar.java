@@ -99,6 +99,7 @@ public final class UnpackedJar {
                     directory.toString());
             // Without this process's environment, which may have settings for another server.
             var command = new ArrayList<>(List.of("env", "-i", ServerProcess.java(), "-XX:AOTCacheOutput=" + cache));
+            command.addAll(List.of("-XX:+UnlockDiagnosticVMOptions", "-XX:-AOTAdapterCaching", "-XX:-AOTStubCaching"));
             command.addAll(List.of("-cp", directory.resolve("keptlog.jar").toString(), "io.keptlog.TrainingRun"));
             command.addAll(List.of(training.split(" ")));
             Shell.run(command.toArray(String[]::new));
