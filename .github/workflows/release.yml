@@ -4,16 +4,30 @@ name: Release
 on:
   push:
     tags: ['v*']
+  # Builds and tries everything, and publishes nothing.
+  workflow_dispatch:
 
 permissions: {}
 
 jobs:
-  build:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
+  ci:
+    uses: ./.github/workflows/ci.yml
     permissions:
-      contents: write
-      packages: write
+      contents: read
+
+  # Each on its own kind of processor, because the packages contain a Java runtime and caches that it has trained.
+  build:
+    strategy:
+      matrix:
+        include:
+          - {arch: amd64, runner: ubuntu-24.04, old-processor: Nehalem}
+          - {arch: arm64, runner: ubuntu-24.04-arm, old-processor: cortex-a53}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 90
+    permissions:
+      contents: read
+    env:
+      ARCH: ${{ matrix.arch }}
     steps:
       - uses: actions/checkout@v7
         with:
@@ -25,17 +39,67 @@ jobs:
       - name: Build the files
         run: src/packaging/release
       - name: Check that the tag is the version
+        if: github.event_name == 'push'
         run: test -f "target/packages/keptlog-${GITHUB_REF_NAME#v}.jar"
       - name: Build the image
-        run: docker build --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" -t keptlog .
+        run: docker build --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" -t "keptlog:$ARCH" .
+      - name: Run the jar
+        run: checks/package.sh jar target/packages/keptlog-[0-9]*.jar
+      - name: Run the tar.gz
+        run: checks/package.sh tarball target/packages/*.tar.gz
+      - name: Run the Debian package
+        run: sudo checks/package.sh deb target/packages/*.deb
+      - name: Run the image
+        run: checks/package.sh image "keptlog:$ARCH"
+      - name: Run the tar.gz on an older processor
+        env:
+          PROCESSOR: ${{ matrix.old-processor }}
+        run: |
+          sudo apt-get update -qq
+          sudo apt-get install -y -qq --no-install-recommends qemu-user
+          checks/package.sh tarball target/packages/*.tar.gz "$PROCESSOR"
+      - name: Save the image
+        run: docker save --output target/packages/image.tar "keptlog:$ARCH"
+      - uses: actions/upload-artifact@v7
+        with:
+          name: ${{ matrix.arch }}
+          path: target/packages
+          if-no-files-found: error
+          retention-days: 7
+
+  # Publishes the very files and images that have run.
+  publish:
+    if: github.event_name == 'push'
+    needs: [ci, build]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions:
+      contents: write
+      packages: write
+    steps:
+      - uses: actions/download-artifact@v8
+      - name: Collect the files
+        # Jars and POMs are for all processors.
+        run: |
+          (cd amd64 && sha256sum --check SHA256SUMS)
+          (cd arm64 && sha256sum --check SHA256SUMS)
+          mkdir files
+          mv amd64/keptlog* arm64/*.tar.gz arm64/*.deb files
+          cd files
+          sha256sum -- keptlog* > SHA256SUMS
       - name: Publish the image and the files
         env:
           GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
           REGISTRY: ${{ vars.IMAGE_REGISTRY }}
         run: |
           image="${REGISTRY:?Set the repository variable IMAGE_REGISTRY}/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
           docker login "$REGISTRY" --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
-          docker tag keptlog "$image"
-          docker push "$image"
-          gh release create "$GITHUB_REF_NAME" target/packages/* --verify-tag --title "Keptlog ${GITHUB_REF_NAME#v}" \
-            --notes "The image is $image. Read docs/upgrading.md before you upgrade."
+          for arch in amd64 arm64; do
+            docker load --input "$arch/image.tar"
+            docker tag "keptlog:$arch" "$image-$arch"
+            docker push "$image-$arch"
+          done
+          docker buildx imagetools create --tag "$image" "$image-amd64" "$image-arm64"
+          gh release create "$GITHUB_REF_NAME" files/* --verify-tag --title "Keptlog ${GITHUB_REF_NAME#v}" \
+            --notes "The image is $image, for amd64 and arm64. Read docs/upgrading.md before you upgrade."
