@@ -3,6 +3,10 @@
 # target/cluster-bench.md and target/cluster-restore-bench.md. Only the restore: bench/cluster.sh -Dit.test=ClusterRestoreBenchIT
 # ClusterArchiveBenchIT measures what an archive costs, and leaves target/cluster-archive-bench.md.
 # Seconds per measurement: bench/cluster.sh -Dbench.seconds=5
+# Beside a cluster of Kafka, through both Java clients: bench/cluster.sh --kafka --help
 set -euo pipefail
+if [ "${1:-}" = --kafka ]; then
+    exec python3 "$(dirname "$0")/kafka_cluster.py" "${@:2}"
+fi
 cd "$(dirname "$0")/.."
 exec mvn -B -ntp -Pbench verify -Dit.test=ClusterBenchIT,ClusterRestoreBenchIT,ClusterArchiveBenchIT "$@"

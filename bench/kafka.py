@@ -2,9 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures Keptlog beside Kafka, each through its own Java client: bench/run.sh --kafka [--only read,work] [--side keptlog]
 
-Each row starts new servers and clients, all with a heap of 1 GB, on one partition whose sends are synced. It measures their first 15 s, lets them
-warm up, and then takes the median of short turns, in which the two alternate. The table is also written to target/bench-kafka.md.
-Takes a quarter of an hour, and needs target/keptlog.jar, Maven, 30 GB of disk and an otherwise idle machine.
+Each row starts new servers and clients, all with a heap of 1 GB. It measures their first 15 s, lets them warm up, and then takes the median of short
+turns, in which the two alternate. A topic has one partition whose sends are synced, unless the row says otherwise; with more, each message has one of
+10,000 keys. --only one and --only many choose these two kinds of rows. The table is also written to target/bench-kafka.md.
+Takes two minutes a row, and needs target/keptlog.jar, Maven, 30 GB of disk and an otherwise idle machine.
 """
 import argparse
 import contextlib
@@ -24,28 +25,54 @@ LOADS = run.HERE.parent / "src/test/java/io/keptlog/bench/kafka"
 BUFFERS = ["send.buffer.bytes=-1", "receive.buffer.bytes=-1"]
 BATCHES = [*BUFFERS, "batch.size=1000000", "linger.ms=5"]
 AT_ONCE = [*BUFFERS, "linger.ms=0"]
-# The title of each row, and Kafka's settings for it: the fastest of those that were tried with --kafka-setting.
+WIDE_BATCHES = [*BUFFERS, "batch.size=131072", "linger.ms=5"]
+WIDE_AT_ONCE = [*AT_ONCE, "max.in.flight.requests.per.connection=1"]
+PAGES = [*BUFFERS, "max.poll.records=20000", "max.partition.fetch.bytes=4194304"]
+
+
+class Row(typing.NamedTuple):
+    title: str
+    load: str
+    kafka_settings: list[str]
+    partitions: int = 1
+    synced: bool = True
+
+
+# On one partition, Kafka's settings are the fastest of those that were tried with --kafka-setting.
 ROWS = {
-    "read": ("a reader, 256 B", [*BUFFERS, "max.poll.records=20000", "max.partition.fetch.bytes=4194304"]),
-    "work": ("16 workers with the default settings", []),
-    "stream": ("one thread that streams 256 B", BATCHES),
-    "wait": ("one thread that waits for each 1 KB", AT_ONCE),
-    "wait64": ("64 threads that wait for each 1 KB", [*AT_ONCE, "batch.size=131072", "max.in.flight.requests.per.connection=1"]),
-    "latency": ("from a send to its handler", AT_ONCE),
+    "read": Row("a reader, 256 B", "read", PAGES),
+    "work": Row("16 workers with the default settings", "work", []),
+    "stream": Row("one thread that streams 256 B", "stream", BATCHES),
+    "wait": Row("one thread that waits for each 1 KB", "wait", AT_ONCE),
+    "wait64": Row("64 threads that wait for each 1 KB", "wait64", [*WIDE_AT_ONCE, "batch.size=131072"]),
+    "latency": Row("from a send to its handler", "latency", AT_ONCE),
+    "wait64-32": Row("32 partitions: 64 threads that wait for each 1 KB, not synced", "wait64", WIDE_AT_ONCE, 32, False),
+    "stream-32": Row("32 partitions: one thread that streams 256 B, not synced", "stream", WIDE_BATCHES, 32, False),
+    "stream-32-synced": Row("32 partitions: one thread that streams 256 B", "stream", WIDE_BATCHES, 32),
+    "wait64-32-synced": Row("32 partitions: 64 threads that wait for each 1 KB", "wait64", WIDE_AT_ONCE, 32),
+    "once64-32": Row("32 partitions: 64 threads that wait, not synced; Keptlog with idempotency keys", "once64", WIDE_AT_ONCE, 32, False),
+    "read-32": Row("32 partitions: a reader, 256 B", "read", PAGES, 32, False),
+    "work-32": Row("32 partitions: 16 workers", "work", [], 32, False),
+    "wait64-1000": Row("1,000 partitions: 64 threads that wait for each 1 KB, not synced", "wait64", WIDE_AT_ONCE, 1000, False),
+    "work-1000": Row("1,000 partitions: 16 workers", "work", [], 1000, False),
 }
+TABLE_HEAD = (
+    ("| messages a second, or milliseconds (processor time of server + client; the client's threads and connections) | when | Keptlog | Kafka"
+     " | Keptlog : Kafka |"),
+    "|---" * 5 + "|")
 BROKER = """
 process.roles=broker,controller
-node.id=1
+node.id={node}
 listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}
 controller.listener.names=CONTROLLER
-controller.quorum.voters=1@127.0.0.1:{controller}
+controller.quorum.voters={voters}
 log.dirs={directory}/data
 socket.send.buffer.bytes=-1
 socket.receive.buffer.bytes=-1
-offsets.topic.replication.factor=1
+offsets.topic.replication.factor={copies}
 offsets.topic.num.partitions=1
-share.coordinator.state.topic.replication.factor=1
-share.coordinator.state.topic.min.isr=1
+share.coordinator.state.topic.replication.factor={copies}
+share.coordinator.state.topic.min.isr={majority}
 share.coordinator.state.topic.num.partitions=1
 group.share.min.heartbeat.interval.ms=500
 group.share.heartbeat.interval.ms=500
@@ -53,26 +80,52 @@ group.share.heartbeat.interval.ms=500
 # Formats the broker's directory, and becomes the broker.
 START_KAFKA = """printf %s "$3" > server.properties &&
 "$1" -cp "$2" kafka.tools.StorageTool format -t a2VwdGxvZy1iZW5jaG1hcg -c server.properties &&
-exec "$1" -Xmx1g -cp "$2" kafka.Kafka server.properties"""
+exec "$1" "-Xmx$4m" -cp "$2" kafka.Kafka server.properties"""
 
 
 class Turn(typing.NamedTuple):
     rate: float
     server_us: float
     client_us: float
-    median_ms: float = 0
-    p99_ms: float = 0
+    threads: float
+    connections: float
+    # The median and p99, or the longest wait.
+    first_ms: float = 0
+    second_ms: float = 0
+
+
+class Server(typing.NamedTuple):
+    """One node or a cluster. Clients talk to the brokers."""
+
+    name: str
+    brokers: list[run.Process]
+    others: list[run.Process]
+
+    def processor_seconds(self) -> float:
+        return sum(process.processor_seconds() for process in self.brokers + self.others)
 
 
 class Client:
     """A JVM that runs the loads against one server, and stays between turns."""
 
-    def __init__(self, server: run.Process, java: list[str], settings: list[str]) -> None:
+    def __init__(self, server: Server, java: list[str], settings: list[str]) -> None:
         self.server = server
+        addresses = ",".join(f"127.0.0.1:{broker.port}" for broker in server.brokers)
         self.process = subprocess.Popen(
-            [*java, "io.keptlog.bench.kafka.Loads", server.name, f"127.0.0.1:{server.port}", *settings],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-        print(server.authorization.removeprefix("Bearer "), file=self.process.stdin, flush=True)
+            [*java, "io.keptlog.bench.kafka.Loads", server.name, addresses, *settings], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        print(server.brokers[0].authorization.removeprefix("Bearer "), file=self.process.stdin, flush=True)
+
+    def threads_and_connections(self) -> tuple[int, int]:
+        """Those of the library. A producer keeps both for some seconds after a turn; workers have closed theirs by then."""
+        threads = connections = 0
+        for entry in pathlib.Path(f"/proc/{self.process.pid}").glob("task/*/comm"):
+            # Both may end at any time.
+            with contextlib.suppress(OSError):
+                threads += entry.read_text().startswith(self.server.name)
+        for entry in pathlib.Path(f"/proc/{self.process.pid}/fd").iterdir():
+            with contextlib.suppress(OSError):
+                connections += os.readlink(entry).startswith("socket:")
+        return threads, connections
 
     def processor_seconds(self) -> tuple[float, float]:
         fields = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text().rsplit(")", 1)[1].split()
@@ -86,7 +139,7 @@ class Client:
         if not figures:
             raise SystemExit(f"the client of {self.server.name} has failed")
         server_us, client_us = ((now - then) / figures[0] * 1e6 for now, then in zip(self.processor_seconds(), before))
-        return Turn(figures[0] / figures[1], server_us, client_us, *figures[2:])
+        return Turn(figures[0] / figures[1], server_us, client_us, *self.threads_and_connections(), *figures[2:])
 
     def close(self) -> None:
         try:
@@ -128,77 +181,109 @@ def as_packaged(jar: str, directory: str) -> str:
     return unpacked
 
 
-def start(side: str, jar: str, kafka: str) -> run.Process:
-    if side == "keptlog":
-        return run.Keptlog(side, jar)
-    settings = BROKER.replace("{controller}", str(run.free_port()))
-    return run.Process(side, ["sh", "-c", START_KAFKA, "sh", run.JAVA, kafka, settings])
+def start_kafka(class_path: str, controllers: list[int], node: int, heap_mb: int) -> run.Process:
+    """Starts one of as many brokers as there are ports of controllers."""
+    settings = BROKER.format(
+        port="{port}", directory="{directory}", node=node, controller=controllers[node], copies=len(controllers), majority=len(controllers) // 2 + 1,
+        voters=",".join(f"{number}@127.0.0.1:{port}" for number, port in enumerate(controllers)))
+    return run.Process("kafka", ["sh", "-c", START_KAFKA, "sh", run.JAVA, class_path, settings, str(heap_mb)])
 
 
-def measure(load: str, options: argparse.Namespace, kafka: str, java: list[str]) -> dict[str, dict[str, Turn]]:
+def connect(server: Server, row: Row, options: argparse.Namespace, java: list[str], more_setup: list[str]) -> Client:
+    """Also stores the backlog for readers and workers."""
+    setup = [f"bench.partitions={row.partitions}", f"bench.synced={row.synced}", f"bench.backlog={options.backlog}", *more_setup]
+    if row.load in ("read", "work"):
+        with contextlib.closing(Client(server, java, setup + (BATCHES if row.partitions == 1 else BUFFERS))) as filler:
+            filler.turn("fill", 0)
+    settings = row.kafka_settings + options.kafka_setting if server.name == "kafka" else ["threads=true"] * options.threads
+    return Client(server, java, setup + settings)
+
+
+def take_turns(clients: dict[str, Client], row: Row, options: argparse.Namespace) -> dict[str, Turn]:
+    turns = [{side: client.turn(row.load, options.seconds) for side, client in clients.items()} for _ in range(options.rounds)]
+    return {side: Turn(*map(statistics.median, zip(*(each[side] for each in turns)))) for side in clients}
+
+
+def measure(row: Row, options: argparse.Namespace, kafka: str, java: list[str]) -> dict[str, dict[str, Turn]]:
     """The figures of each side, for the first seconds and when warm."""
     first, clients = {}, {}
     with contextlib.ExitStack() as stack:
-        for side in [options.side] if options.side else ["keptlog", "kafka"]:
-            server = stack.enter_context(contextlib.closing(start(side, options.jar, kafka)))
-            server.await_port()
-            if isinstance(server, run.Keptlog):
-                server.log_in()
-            if load in ("read", "work"):
-                with contextlib.closing(Client(server, java, BATCHES)) as filler:
-                    filler.turn("fill", 0)
-            settings = ROWS[load][1] + options.kafka_setting if side == "kafka" else ["threads=true"] * options.threads
-            clients[side] = stack.enter_context(contextlib.closing(Client(server, java, settings)))
-            first[side] = clients[side].turn(load, options.first)
+        for side in sides(options):
+            node = run.Keptlog(side, options.jar) if side == "keptlog" else start_kafka(kafka, [run.free_port()], 0, 1024)
+            stack.callback(node.close)
+            node.await_port()
+            if isinstance(node, run.Keptlog):
+                node.log_in()
+            clients[side] = stack.enter_context(contextlib.closing(connect(Server(side, [node], []), row, options, java, [])))
+            first[side] = clients[side].turn(row.load, options.first)
             if options.warm_up:
-                clients[side].turn(load, options.warm_up)
-        turns = [{side: client.turn(load, options.seconds) for side, client in clients.items()} for _ in range(options.rounds)]
-    warm = {side: Turn(*map(statistics.median, zip(*(each[side] for each in turns)))) for side in clients}
-    return {f"first {options.first} s": first, "warm": warm}
+                clients[side].turn(row.load, options.warm_up)
+        return {f"first {options.first} s": first, "warm": take_turns(clients, row, options)}
 
 
-def line(load: str, when: str, sides: dict[str, Turn]) -> str:
+def line(row: Row, when: str, turns: dict[str, Turn]) -> str:
     def figures(turn: Turn) -> list[float]:
-        return [turn.median_ms, turn.p99_ms] if load == "latency" else [turn.rate]
+        return {"latency": [turn.first_ms, turn.second_ms], "pause": [turn.first_ms]}.get(row.load, [turn.rate])
 
     def cell(turn: Turn | None) -> str:
         if not turn:
             return ""
-        shown = f"{turn.median_ms:.2f} ms, {turn.p99_ms:.2f} ms" if load == "latency" else f"{turn.rate:,.0f}"
-        return f"{shown} ({turn.server_us:.2f} + {turn.client_us:.2f} µs)"
+        shown = ", ".join(f"{figure:,.2f} ms" for figure in figures(turn)) if row.load in ("latency", "pause") else f"{turn.rate:,.0f}"
+        return f"{shown} ({turn.server_us:.2f} + {turn.client_us:.2f} µs; {turn.threads:.0f}, {turn.connections:.0f})"
 
-    ratios = [own / other for own, other in zip(*map(figures, sides.values()))] if len(sides) == 2 else []
-    cells = [ROWS[load][0], when, cell(sides.get("keptlog")), cell(sides.get("kafka")), ", ".join(f"{ratio:.2f}" for ratio in ratios)]
+    ratios = [own / other for own, other in zip(*map(figures, turns.values()))] if len(turns) == 2 else []
+    cells = [row.title, when, cell(turns.get("keptlog")), cell(turns.get("kafka")), ", ".join(f"{ratio:.2f}" for ratio in ratios)]
     return "| " + " | ".join(cells) + " |"
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", default=",".join(ROWS), help="some of the rows %(default)s")
+def common_options(description: str | None, rows: list[str]) -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--only", default=",".join(rows), help="some of the rows " + ", ".join(rows))
     parser.add_argument("--side", choices=["keptlog", "kafka"], help="only this one")
     parser.add_argument("--jar", default=str(TARGET / "keptlog.jar"))
-    parser.add_argument("--packaged", action="store_true", help="give Keptlog's server the ahead-of-time cache of its packages")
-    parser.add_argument("--first", type=int, default=15, help="seconds of the first figure")
-    parser.add_argument("--warm-up", type=int, default=15, help="seconds between that and the turns")
+    parser.add_argument("--warm-up", type=int, default=15, help="seconds of load before the turns")
     parser.add_argument("--seconds", type=int, default=2, help="of each turn")
     parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--backlog", type=int, default=2_000_000, help="messages for readers and workers")
     parser.add_argument("--threads", action="store_true", help="one Keptlog worker with 16 threads, not 16 clients")
     parser.add_argument("--kafka-setting", action="append", default=[], metavar="NAME=VALUE", help="for its producer and consumer")
     parser.add_argument("--client-options", default="", help="for the clients' JVMs, such as a profiler; they must not write to standard output")
-    options = parser.parse_args()
-    loads = options.only.split(",")
-    if unknown := set(loads) - set(ROWS):
+    return parser
+
+
+def sides(options: argparse.Namespace) -> list[str]:
+    return [options.side] if options.side else ["keptlog", "kafka"]
+
+
+def chosen(parser: argparse.ArgumentParser, only: str, rows: list[str]) -> list[str]:
+    names = only.split(",")
+    if unknown := set(names) - set(rows):
         parser.error(f"no such row: {', '.join(unknown)}")
+    return names
+
+
+def client_command(options: argparse.Namespace, kafka: str, directory: str) -> list[str]:
+    return [run.JAVA, "-Xmx1g", *shlex.split(options.client_options), "-cp", compile_loads(options.jar, kafka, directory)]
+
+
+def main() -> None:
+    parser = common_options(__doc__, list(ROWS))
+    parser.add_argument("--packaged", action="store_true", help="give Keptlog's server the ahead-of-time cache of its packages")
+    parser.add_argument("--first", type=int, default=15, help="seconds of the first figure, before the warm-up")
+    options = parser.parse_args()
+    if options.only in ("one", "many"):
+        options.only = ",".join(name for name, row in ROWS.items() if (row.partitions == 1) == (options.only == "one"))
+    rows = [ROWS[name] for name in chosen(parser, options.only, list(ROWS))]
     kafka = kafka_class_path()
-    table = ["| messages a second, or median and p99 (processor time of server + client) | when | Keptlog | Kafka | Keptlog : Kafka |", "|---" * 5 + "|"]
+    table = list(TABLE_HEAD)
     print(*table, sep="\n")
     with tempfile.TemporaryDirectory() as directory:
-        java = [run.JAVA, "-Xmx1g", *shlex.split(options.client_options), "-cp", compile_loads(options.jar, kafka, directory)]
+        java = client_command(options, kafka, directory)
         if options.packaged:
             options.jar = as_packaged(options.jar, directory)
-        for load in loads:
-            for when, sides in measure(load, options, kafka, java).items():
-                table.append(line(load, when, sides))
+        for row in rows:
+            for when, turns in measure(row, options, kafka, java).items():
+                table.append(line(row, when, turns))
                 print(table[-1], flush=True)
     (TARGET / "bench-kafka.md").write_text("\n".join(table) + "\n")
 

@@ -72,7 +72,7 @@ class Process:
         self.process = subprocess.Popen(
             [part.format(port=self.port, directory=self.directory) for part in command],
             env={**os.environ, **{name: value.format(port=self.port) for name, value in (environment or {}).items()}},
-            cwd=self.directory, stdout=self.log, stderr=self.log)
+            cwd=self.directory, stdin=subprocess.PIPE, stdout=self.log, stderr=self.log)
         self.url = f"http://127.0.0.1:{self.port}"
 
     def await_port(self):
@@ -175,12 +175,12 @@ class IggyApi(Process):
 
 
 class Keptlog(IggyApi):
-    def __init__(self, name, jar):
+    def __init__(self, name, jar, heap_mb=1024, settings=()):
         jar = pathlib.Path(jar).resolve()
         cache = jar.with_name("keptlog.aot")
         options = [f"-XX:AOTCache={cache}"] if cache.exists() else []
         super().__init__(
-            name, [JAVA, "-Xmx1g", *options, "-jar", str(jar), "--server.port={port}", "--keptlog.data-dir={directory}/data"],
+            name, [JAVA, f"-Xmx{heap_mb}m", *options, "-jar", str(jar), "--server.port={port}", "--keptlog.data-dir={directory}/data", *settings],
             {"KEPTLOG_ROOT_USERNAME": "root", "KEPTLOG_ROOT_PASSWORD": "root-pass-1"})
 
     def logs(self, batches: list[list[str]], compression: str) -> "Load":

@@ -12,6 +12,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
@@ -27,20 +28,26 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /** Kafka's clients. The settings go to the producer and the consumer; share consumers keep their defaults. */
 final class KafkaSide implements Side {
-    private static final String TOPIC = "bench";
     private static final Duration POLL = Duration.ofMillis(200);
 
+    private final Setup setup;
     private final Map<String, Object> broker;
     private final Map<String, Object> tuned;
     private final KafkaProducer<byte[], byte[]> producer;
 
-    KafkaSide(String address, Map<String, String> settings) throws Exception {
+    KafkaSide(String address, Setup setup, Map<String, String> settings) throws Exception {
+        this.setup = setup;
         broker = Map.of("bootstrap.servers", address);
         tuned = new HashMap<>(broker);
         tuned.putAll(settings);
         try (Admin admin = Admin.create(broker)) {
-            if (!admin.listTopics().names().get(1, TimeUnit.MINUTES).contains(TOPIC)) {
-                admin.createTopics(List.of(new NewTopic(TOPIC, 1, (short) 1).configs(Map.of("flush.messages", "1"))))
+            if (!admin.listTopics().names().get(1, TimeUnit.MINUTES).contains(setup.topic())) {
+                var configs = new HashMap<>(Map.of("min.insync.replicas", setup.copies() == 1 ? "1" : "2"));
+                if (setup.synced()) {
+                    configs.put("flush.messages", "1");
+                }
+                admin.createTopics(List.of(new NewTopic(setup.topic(), setup.partitions(), (short) setup.copies())
+                                .configs(configs)))
                         .all()
                         .get(1, TimeUnit.MINUTES);
             }
@@ -49,8 +56,8 @@ final class KafkaSide implements Side {
     }
 
     @Override
-    public Future<?> send(byte[] payload, BiConsumer<Object, Throwable> done) {
-        return producer.send(new ProducerRecord<>(TOPIC, 0, null, payload), done::accept);
+    public Future<?> send(byte[] key, String idempotencyKey, byte[] payload, BiConsumer<Object, Throwable> done) {
+        return producer.send(new ProducerRecord<>(setup.topic(), key == null ? 0 : null, key, payload), done::accept);
     }
 
     @Override
@@ -61,9 +68,11 @@ final class KafkaSide implements Side {
     @Override
     public Pages read() {
         var consumer = new KafkaConsumer<>(tuned, new ByteArrayDeserializer(), new ByteArrayDeserializer());
-        var partition = new TopicPartition(TOPIC, 0);
-        consumer.assign(List.of(partition));
-        consumer.seek(partition, 0);
+        List<TopicPartition> partitions = IntStream.range(0, setup.partitions())
+                .mapToObj(number -> new TopicPartition(setup.topic(), number))
+                .toList();
+        consumer.assign(partitions);
+        partitions.forEach(partition -> consumer.seek(partition, 0));
         return new Pages() {
             @Override
             public void next(Consumer<byte[]> application) {
@@ -95,7 +104,7 @@ final class KafkaSide implements Side {
             var consumer = new KafkaShareConsumer<>(member, new ByteArrayDeserializer(), new ByteArrayDeserializer());
             running.add(threads.submit(() -> {
                 try (consumer) {
-                    consumer.subscribe(List.of(TOPIC));
+                    consumer.subscribe(List.of(setup.topic()));
                     while (!threads.isShutdown()) {
                         consumer.poll(POLL).forEach(record -> handler.accept(record.value()));
                     }

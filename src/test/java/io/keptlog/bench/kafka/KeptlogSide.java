@@ -14,25 +14,43 @@ import java.util.function.Consumer;
 
 /** Keptlog's client with its defaults. The setting {@code threads} gives all workers to one client. */
 final class KeptlogSide implements Side {
-    private static final String NAME = "bench";
+    private static final String STREAM = "bench";
 
+    private final String topic;
     private final KeptlogClient.Builder clients;
     private final KeptlogClient client;
     private final Producer producer;
     private final boolean threads;
 
-    KeptlogSide(String address, String token, Map<String, String> settings) {
-        clients = KeptlogClient.builder().urls("http://" + address).token(token);
+    KeptlogSide(String address, String token, Setup setup, Map<String, String> settings) {
+        topic = setup.topic();
+        clients = KeptlogClient.builder()
+                .urls("http://" + address.replace(",", ",http://"))
+                .token(token);
         client = clients.build();
-        client.admin().createStream(NAME);
-        client.admin().createTopic(NAME, NAME, 1, Map.of("durability", "persisted"));
+        client.admin()
+                .createStream(
+                        STREAM,
+                        setup.copies() == 1
+                                ? Map.of()
+                                : Map.of("ensemble_size", "3", "write_quorum", "3", "ack_quorum", "2"));
+        client.admin()
+                .createTopic(
+                        STREAM,
+                        topic,
+                        setup.partitions(),
+                        Map.of("durability", setup.synced() ? "persisted" : "replicated"));
         producer = client.newProducer().build();
         threads = settings.containsKey("threads");
     }
 
     @Override
-    public Future<?> send(byte[] payload, BiConsumer<Object, Throwable> done) {
-        return producer.send(NAME, NAME, Message.of(payload)).whenComplete(done);
+    public Future<?> send(byte[] key, String idempotencyKey, byte[] payload, BiConsumer<Object, Throwable> done) {
+        Message message =
+                key == null ? Message.of(payload) : Message.of(payload).withKeyBytes(key);
+        return producer.send(
+                        STREAM, topic, idempotencyKey == null ? message : message.withIdempotencyKey(idempotencyKey))
+                .whenComplete(done);
     }
 
     @Override
@@ -42,7 +60,7 @@ final class KeptlogSide implements Side {
 
     @Override
     public Pages read() {
-        Reader reader = client.newReader(NAME, NAME).build();
+        Reader reader = client.newReader(STREAM, topic).build();
         return new Pages() {
             @Override
             public void next(Consumer<byte[]> application) {
@@ -62,13 +80,13 @@ final class KeptlogSide implements Side {
         for (int i = 0; i < (threads ? 1 : workers); i++) {
             started.add(clients.build());
             started.getLast()
-                    .newWorker(NAME, NAME, group)
+                    .newWorker(STREAM, topic, group)
                     .concurrency(threads ? workers : 1)
                     .start(event -> handler.accept(event.payload()));
         }
         return () -> {
             started.parallelStream().forEach(KeptlogClient::close);
-            client.admin().deleteGroup(NAME, NAME, group);
+            client.admin().deleteGroup(STREAM, topic, group);
         };
     }
 

@@ -14,6 +14,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
@@ -21,22 +22,32 @@ import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * The loads of bench/kafka.py, the same for both systems. Arguments: {@code keptlog} or {@code kafka}, the address, and settings as NAME=VALUE. The
- * first line of input is the token. Each further line, "LOAD SECONDS", starts a turn, which prints "MESSAGES SECONDS", and for {@code latency} also
- * the median and p99 in milliseconds. Only messages with a receipt count, and a failure ends the program.
+ * The loads of bench/kafka.py and bench/kafka_cluster.py, the same for both systems. Arguments: {@code keptlog} or {@code kafka}, the addresses, and
+ * settings as NAME=VALUE, among them those of the {@link Setup}. With several partitions, each message has one of 10,000 keys. The
+ * first line of input is the token. Each further line, "LOAD SECONDS", starts a turn, which prints "MESSAGES SECONDS", for {@code latency} also
+ * the median and p99 in milliseconds, and for {@code pause} the longest wait. Only messages with a receipt count, and a failure ends the program.
  */
 public final class Loads {
-    private static final int BACKLOG = 2_000_000;
+    private static final int KEYS = 10_000;
     private static final int SMALL = 256;
     private static final long PACE_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
     private final Side side;
     private final AtomicReference<Throwable> failure = new AtomicReference<>();
     private final LongAdder confirmed = new LongAdder();
+    private final String topic;
+    private final int backlog;
+    /** Empty for one partition. */
+    private final byte[][] keys;
+
     private int groups;
 
-    private Loads(Side side) {
+    private Loads(Side side, Setup setup) {
         this.side = side;
+        this.topic = setup.topic();
+        this.backlog = setup.backlog();
+        this.keys = new byte[setup.partitions() == 1 ? 0 : KEYS][];
+        Arrays.setAll(keys, number -> ("customer-" + number).getBytes(StandardCharsets.UTF_8));
     }
 
     public static void main(String[] arguments) throws Exception {
@@ -47,10 +58,11 @@ public final class Loads {
                 .skip(2)
                 .map(each -> each.split("=", 2))
                 .forEach(each -> settings.put(each[0], each[1]));
+        Setup setup = Setup.takeFrom(settings);
         try (Side side = arguments[0].equals("kafka")
-                ? new KafkaSide(arguments[1], settings)
-                : new KeptlogSide(arguments[1], token, settings)) {
-            var loads = new Loads(side);
+                ? new KafkaSide(arguments[1], setup, settings)
+                : new KeptlogSide(arguments[1], token, setup, settings)) {
+            var loads = new Loads(side, setup);
             for (String line = in.readLine(); line != null; line = in.readLine()) {
                 String[] turn = line.split(" ", 2);
                 System.out.println(loads.turn(turn[0], TimeUnit.SECONDS.toNanos(Long.parseLong(turn[1]))));
@@ -63,9 +75,14 @@ public final class Loads {
         String result =
                 switch (load) {
                     case "fill" -> fill();
-                    case "stream" -> send(1, SMALL, false, nanos);
-                    case "wait" -> send(1, 1024, true, nanos);
-                    case "wait64" -> send(64, 1024, true, nanos);
+                    case "stream" -> send(1, SMALL, nanos, this::stream);
+                    case "wait" -> send(
+                            1, 1024, nanos, payload -> send(null, payload).get());
+                    case "wait64" -> send(
+                            64, 1024, nanos, payload -> send(null, payload).get());
+                    case "once64" -> send(64, 1024, nanos, payload -> send(newIdempotencyKey(), payload)
+                            .get());
+                    case "pause" -> pause(nanos);
                     case "read" -> read(nanos);
                     case "work" -> work(nanos);
                     case "latency" -> latency(nanos);
@@ -80,22 +97,48 @@ public final class Loads {
     private String fill() {
         byte[] payload = payload(SMALL);
         long start = System.nanoTime();
-        for (int i = 0; i < BACKLOG; i++) {
-            var unused = side.send(payload, this::done);
+        for (int i = 0; i < backlog; i++) {
+            stream(payload);
         }
         side.flush();
         return rate(confirmed.sum(), System.nanoTime() - start);
     }
 
-    private String send(int threads, int size, boolean waits, long nanos) throws Exception {
+    private Future<?> send(String idempotencyKey, byte[] payload) {
+        byte[] key = keys.length == 0 ? null : keys[ThreadLocalRandom.current().nextInt(keys.length)];
+        return side.send(key, idempotencyKey, payload, this::done);
+    }
+
+    /** Does not wait. */
+    private void stream(byte[] payload) {
+        var unused = send(null, payload);
+    }
+
+    private static String newIdempotencyKey() {
+        return Long.toHexString(ThreadLocalRandom.current().nextLong());
+    }
+
+    private interface Sender {
+        void send(byte[] payload) throws Exception;
+    }
+
+    /** A few threads that wait for each message. */
+    private String pause(long nanos) throws Exception {
+        var longestNanos = new AtomicLong();
+        String rate = send(8, SMALL, nanos, payload -> {
+            long start = System.nanoTime();
+            send(null, payload).get();
+            longestNanos.accumulateAndGet(System.nanoTime() - start, Math::max);
+        });
+        return rate + " " + longestNanos.get() / 1e6;
+    }
+
+    private String send(int threads, int size, long nanos, Sender one) throws Exception {
         byte[] payload = payload(size);
         long start = System.nanoTime();
         Callable<Void> sender = () -> {
             while (System.nanoTime() - start < nanos) {
-                Future<?> receipt = side.send(payload, this::done);
-                if (waits) {
-                    receipt.get();
-                }
+                one.send(payload);
             }
             return null;
         };
@@ -116,7 +159,7 @@ public final class Loads {
             long[] bytes = {0};
             try (Side.Pages pages = side.read()) {
                 long start = System.nanoTime();
-                while (bytes[0] < (long) BACKLOG * SMALL && System.nanoTime() - start < nanos - spent) {
+                while (bytes[0] < (long) backlog * SMALL && System.nanoTime() - start < nanos - spent) {
                     pages.next(payload -> bytes[0] += payload.length);
                 }
                 spent += System.nanoTime() - start;
@@ -134,9 +177,9 @@ public final class Loads {
             var handled = new AtomicLong();
             var first = new CountDownLatch(1);
             var all = new CountDownLatch(1);
-            try (AutoCloseable workers = side.work("g" + groups++, 16, payload -> {
+            try (AutoCloseable workers = side.work(topic + groups++, 16, payload -> {
                 first.countDown();
-                if (handled.incrementAndGet() == BACKLOG) {
+                if (handled.incrementAndGet() == backlog) {
                     all.countDown();
                 }
             })) {
@@ -144,7 +187,7 @@ public final class Loads {
                 long start = System.nanoTime();
                 long before = handled.get();
                 boolean finished = all.await(nanos - spent, TimeUnit.NANOSECONDS);
-                messages += (finished ? BACKLOG : handled.get()) - before;
+                messages += (finished ? backlog : handled.get()) - before;
                 spent += System.nanoTime() - start;
             }
         }
@@ -155,7 +198,7 @@ public final class Loads {
     private String latency(long nanos) throws Exception {
         var arrivals = new ArrayBlockingQueue<Long>(1);
         long opened = System.nanoTime();
-        try (AutoCloseable worker = side.work("g" + groups++, 1, payload -> {
+        try (AutoCloseable worker = side.work(topic + groups++, 1, payload -> {
             long sent = ByteBuffer.wrap(payload).getLong();
             if (sent - opened > 0) {
                 arrivals.add(System.nanoTime() - sent);
@@ -176,7 +219,7 @@ public final class Loads {
     }
 
     private long roundTrip(ArrayBlockingQueue<Long> arrivals) throws Exception {
-        side.send(ByteBuffer.allocate(SMALL).putLong(System.nanoTime()).array(), this::done)
+        send(null, ByteBuffer.allocate(SMALL).putLong(System.nanoTime()).array())
                 .get();
         Long nanos = arrivals.poll(1, TimeUnit.MINUTES);
         require(nanos != null);

@@ -5,10 +5,14 @@ import java.util.concurrent.Future;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
-/** One system's Java client, on a topic with one partition whose sends are synced. */
+/** One system's Java client, on the topic of a {@link Setup}. */
 interface Side extends AutoCloseable {
-    /** {@code done} is called with the receipt or the failure. */
-    Future<?> send(byte[] payload, BiConsumer<Object, Throwable> done);
+    /**
+     * @param key null for none
+     * @param idempotencyKey null for none. Kafka has no such thing, and ignores it
+     * @param done is called with the receipt or the failure
+     */
+    Future<?> send(byte[] key, String idempotencyKey, byte[] payload, BiConsumer<Object, Throwable> done);
 
     void flush();
 
