@@ -11,14 +11,19 @@ import java.lang.foreign.MemorySegment;
 
 /**
  * A pool of native memory for frames that are about to be written. Batches up to 1 MiB use pooled buffers; larger ones allocate their own.
- * Keeps at most 24 MiB. Thread-safe.
+ * Keeps at most 25 MiB. Thread-safe.
  */
 final class FrameBuffers {
+    /** One request can have a tiny batch waiting in each of many partitions. */
+    private static final int TINY_BYTES = 8 << 10;
+
+    private static final int TINY_KEPT = 128;
     private static final int SMALL_BYTES = 64 << 10;
     private static final int SMALL_KEPT = 128;
     private static final int LARGE_BYTES = (1 << 20) + 4096;
     private static final int LARGE_KEPT = 16;
 
+    private final FreeList<MemorySegment> tiny = new FreeList<>(TINY_KEPT);
     private final FreeList<MemorySegment> small = new FreeList<>(SMALL_KEPT);
     private final FreeList<MemorySegment> large = new FreeList<>(LARGE_KEPT);
 
@@ -51,12 +56,15 @@ final class FrameBuffers {
             Arena arena = Arena.ofShared();
             return new FrameBuffer(arena.allocate(length, FrameHeader.ALIGNMENT_BYTES), arena::close);
         }
-        FreeList<MemorySegment> pool = length <= SMALL_BYTES ? small : large;
+        if (length <= TINY_BYTES) {
+            return take(length, tiny, TINY_BYTES);
+        }
+        return length <= SMALL_BYTES ? take(length, small, SMALL_BYTES) : take(length, large, LARGE_BYTES);
+    }
+
+    private static FrameBuffer take(int length, FreeList<MemorySegment> pool, int pooledBytes) {
         MemorySegment kept = pool.poll();
-        MemorySegment whole = kept != null
-                ? kept
-                : Arena.ofAuto()
-                        .allocate(length <= SMALL_BYTES ? SMALL_BYTES : LARGE_BYTES, FrameHeader.ALIGNMENT_BYTES);
+        MemorySegment whole = kept != null ? kept : Arena.ofAuto().allocate(pooledBytes, FrameHeader.ALIGNMENT_BYTES);
         // If the pool is full, the buffer is garbage.
         return new FrameBuffer(whole.asSlice(0, length), () -> pool.offer(whole));
     }
