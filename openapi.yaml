@@ -3543,6 +3543,7 @@ paths:
           \ may have line breaks), for each element of a JSON array, or for the whole\
           \ body. records is the binary form of docs/formats.md, whose content type\
           \ is application/vnd.keptlog.records; a wrong checksum in it is 400 checksum_mismatch.\
+          \ batches is the same form with a batch for each of several partitions.\
           \ By default the content type decides."
         in: query
         name: split
@@ -3554,6 +3555,7 @@ paths:
           - array
           - none
           - records
+          - batches
       - description: The key of all events. It chooses their partition.
         in: query
         name: key
@@ -3737,7 +3739,11 @@ paths:
             application/json:
               schema:
                 $ref: "#/components/schemas/Confirmations"
-          description: "A retry. Nothing was stored, and the reply is the first receipt."
+            application/x-ndjson:
+              schema:
+                type: string
+          description: "A retry. Nothing was stored, and the reply is the first receipt.\
+            \ With split=batches, one line with the result of each batch."
           headers:
             Iggy-Durability:
               $ref: "#/components/headers/Iggy-Durability"

@@ -284,8 +284,9 @@ paths:
           in: query
           description: >-
             One event for each line, for each CSV record (whose quoted cells may have line breaks), for each element of a JSON array, or for the whole body. records is the binary form of docs/formats.md, whose
-            content type is application/vnd.keptlog.records; a wrong checksum in it is 400 checksum_mismatch. By default the content type decides.
-          schema: {type: string, enum: [lines, csv, array, none, records]}
+            content type is application/vnd.keptlog.records; a wrong checksum in it is 400 checksum_mismatch. batches is the same form with a batch
+            for each of several partitions. By default the content type decides.
+          schema: {type: string, enum: [lines, csv, array, none, records, batches]}
         - {name: key, in: query, description: The key of all events. It chooses their partition., schema: {type: string}}
         - {name: key_from, in: query, description: "A JSON pointer to each event's key, such as /customer/id.", schema: {type: string}}
         - name: partition_id
@@ -357,9 +358,10 @@ paths:
           application/octet-stream: {schema: {type: string, format: binary}}
       responses:
         "200":
-          description: A retry. Nothing was stored, and the reply is the first receipt.
+          description: A retry. Nothing was stored, and the reply is the first receipt. With split=batches, one line with the result of each batch.
           content:
             application/json: {schema: {$ref: "#/components/schemas/Confirmations"}}
+            application/x-ndjson: {schema: {type: string}}
         "201":
           description: Stored, with one confirmation for each partition that was written.
           content:
