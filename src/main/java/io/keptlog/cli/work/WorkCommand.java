@@ -67,14 +67,19 @@ public final class WorkCommand extends ServerCommand {
     @Option(names = "--group", required = true, paramLabel = "GROUP", description = "Name or ID of the consumer group.")
     private String group = "";
 
-    @Option(names = "--parallel", paramLabel = "N", description = "How many messages to handle at once. Default: 1.")
+    @Option(
+            names = "--parallel",
+            paramLabel = "N",
+            description =
+                    "How many messages to handle at once, up to 1000; those of one key stay in order. Default: 1.")
     private int parallel = 1;
 
     @Option(
             names = "--until-empty",
             description =
                     "Exit when the group has finished all messages, also their retries; with code 1 if it is paused"
-                            + " or blocked. Default: wait for more.")
+                            + " or blocked. Default: wait for more."
+                            + " It also waits for the messages of other workers, and needs the permission read_topic.")
     private boolean untilEmpty;
 
     @Option(
@@ -93,7 +98,9 @@ public final class WorkCommand extends ServerCommand {
             names = "--timeout",
             paramLabel = "TIME",
             converter = Time.class,
-            description = "End a delivery that takes longer, and retry it. Default: 1h, or 30s with --post-to.")
+            description = "End a delivery that takes longer, and retry it. Default: 1h, or 30s with --post-to."
+                    + " The command's process group gets SIGTERM, and 3 s later SIGKILL; also if the command fails, or the server ends the"
+                    + " claim.")
     private @Nullable Duration timeout;
 
     @Option(
@@ -107,14 +114,15 @@ public final class WorkCommand extends ServerCommand {
             names = "--shutdown-timeout",
             paramLabel = "TIME",
             converter = Time.class,
-            description = "How long running deliveries may go on after SIGTERM or Ctrl-C. Default: 20s.")
+            description =
+                    "How long running deliveries may go on after SIGTERM or Ctrl-C. Then they are ended, their messages are given back without counting, and the worker exits with 0. Default: 20s.")
     private Duration shutdownTimeout = Duration.ofSeconds(20);
 
     @Option(
             names = "--retry-for",
             paramLabel = "TIME",
             converter = Time.class,
-            description = "Give up when the server, or the URL of --post-to, is away for so long. Default: never.")
+            description = "Exit with 2 when the server, or the URL of --post-to, is away for so long. Default: never.")
     private @Nullable Duration retryFor;
 
     @Option(
