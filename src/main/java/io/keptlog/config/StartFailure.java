@@ -17,6 +17,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.regex.Pattern;
 import org.springframework.boot.context.config.ConfigDataException;
 import org.springframework.boot.context.properties.bind.BindException;
 import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyNameException;
@@ -29,6 +30,9 @@ import org.springframework.core.NestedExceptionUtils;
  * failure is a bug and is logged with its stack trace.
  */
 public final class StartFailure {
+    /** Spring looks for such a file under its name in lower case. */
+    private static final Pattern ENDING_IN_CAPITALS = Pattern.compile("\\.(?![a-z]+')(?i:ya?ml|properties)'");
+
     private StartFailure() {}
 
     /** One line for the operator, or empty when the failure is a bug. */
@@ -76,7 +80,10 @@ public final class StartFailure {
                     + choices(e));
             case InvalidConfigurationPropertyNameException e -> Optional.of(
                     "Invalid name of a setting: " + e.getName() + ".");
-            case ConfigDataException e -> Optional.ofNullable(e.getMessage());
+            case ConfigDataException e -> Optional.ofNullable(e.getMessage())
+                    .map(text -> ENDING_IN_CAPITALS.matcher(text).find()
+                            ? text + ". The ending of a settings file must be in lower case."
+                            : text);
             case InvalidPathException e -> Optional.of(
                     "The path '" + e.getInput() + "' " + FileNames.whyInvalid(e.getInput(), e.getReason()));
             case FileSystemException e -> Optional.of(file(e));

@@ -2,6 +2,7 @@
 package io.keptlog.config;
 
 import io.keptlog.config.settings.FormerDataDirectory;
+import io.keptlog.config.settings.MisreadLines;
 import io.keptlog.config.settings.SettingsSources;
 import io.keptlog.config.settings.UnreadFiles;
 import io.keptlog.domain.ErrorCode;
@@ -94,6 +95,11 @@ public final class StartupChecks implements ApplicationListener<ApplicationEnvir
                     "A file looks like settings, but is not read: file={}. Name it application.yaml or"
                             + " application.properties, in lower case.",
                     file);
+        }
+        for (String place : MisreadLines.find(event.getEnvironment())) {
+            LOG.warn(
+                    "A line sets nothing: {}. Put a space after each colon, and replace no-break spaces by plain ones.",
+                    place);
         }
         check(event.getEnvironment());
         warnOfEmptyValues(event.getEnvironment());

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_16;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import ch.qos.logback.classic.Level;
@@ -12,6 +13,7 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import io.keptlog.config.KeptlogProperties;
+import io.keptlog.config.StartFailure;
 import io.keptlog.config.StartupChecks;
 import io.keptlog.domain.KeptlogException;
 import java.io.IOException;
@@ -157,6 +159,33 @@ class SettingsSourcesTest {
 
         assertThat(settings().flushAge()).isEqualTo(Duration.ofSeconds(1));
         assertThat(warningsOfAStart()).singleElement().asString().contains(file.toString(), "application.yaml");
+    }
+
+    /** Web pages and chats turn spaces into no-break spaces. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "keptlog:\n  data-dir:/srv/secret",
+                "server:\n  address:\u00a0secret",
+                "server:\n\u00a0\u00a0address: secret"
+            })
+    void aLineThatYamlTakesForSomethingElseIsNamedWithoutItsValue(String yaml) throws IOException {
+        Path file = named("s.yaml", yaml);
+        assertThat(warningsOfAStart())
+                .singleElement()
+                .asString()
+                .contains("file=" + file + " line=2", "space")
+                .doesNotContain("secret");
+    }
+
+    @Test
+    void aNamedFileWithAnEndingInCapitalsIsRefusedWithThatCause() throws IOException {
+        named("s.YAML", "");
+        assumeFalse(Files.exists(directory.resolve("s.yaml")));
+        assertThat(StartFailure.describe(catchThrowable(this::start)))
+                .get()
+                .asString()
+                .contains("lower case");
     }
 
     @Test
