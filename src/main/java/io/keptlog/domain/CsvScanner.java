@@ -4,7 +4,8 @@ package io.keptlog.domain;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the ends of CSV records (RFC 4180) without changing or keeping a byte. A line feed ends a record unless it is in a quoted cell. A quote
+ * Finds the ends of CSV records (RFC 4180) without changing or keeping a byte. An LF or a CR ends a record unless it is in a quoted cell, so CRLF
+ * leaves an empty record. A quote
  * opens a cell only at its start, after a comma, semicolon, tab or bar, so the delimiter need not be known. It must see each byte of UTF-8 or
  * a similar encoding once, in order. Not thread-safe.
  */
@@ -19,22 +20,25 @@ public final class CsvScanner {
     }
 
     private State state = State.CELL_START;
+    private boolean afterCr;
     private long line = 1;
     private long lineOfQuote;
     private long firstLineBreak;
     private @Nullable String problem;
 
-    /** The position of the line feed that ends the current record, or {@code to} if the record goes on. */
+    /** The position of the LF or CR that ends the current record, or {@code to} if the record goes on. */
     public int findEnd(byte[] bytes, int from, int to) {
         for (int i = from; i < to; i++) {
             byte next = bytes[i];
-            // Most bytes are letters and digits in the middle of a cell.
+            // Most bytes are letters in the middle of a cell.
             if (next > ';' && next != '|' && (state == State.UNQUOTED || state == State.QUOTED)) {
                 continue;
             }
+            boolean endsCrLf = afterCr && next == '\n';
             state = after(next);
-            if (next == '\n') {
-                line++;
+            afterCr = next == '\r' && state != State.QUOTED;
+            if (afterCr || next == '\n') {
+                line += endsCrLf ? 0 : 1;
                 if (state != State.QUOTED) {
                     return i;
                 }

@@ -146,7 +146,7 @@ class EventCommandsTest {
 
     @Test
     void csvIsSplitByItsRecordsOnRequestAndOtherwiseGetsAWarning() {
-        byte[] csv = "\uFEFF\"id\";note\r\n1;\"two\r\n\r\nlines\"\r\n\r\n2;5\" disk".getBytes(UTF_8);
+        byte[] csv = "\uFEFF\"id\";note\r\n1;\"two\r\n\r\nlines\"\r\n\r\n2;5\" disk\r".getBytes(UTF_8);
         CommandRun run = assertLikeTheApi("--split csv --key k", "split=csv&key=k", "text/csv; charset=utf-8", csv);
         assertThat(run.out()).startsWith("3 messages stored in");
         assertThat(run.err()).doesNotContain("line break");

@@ -37,6 +37,18 @@ class CsvEventsTest extends EventsFixture {
         assertThat(each(read(""), "content_type")).containsOnly("'text/csv'");
     }
 
+    /** Excel writes this as "CSV (Macintosh)". */
+    @Test
+    void aCarriageReturnAloneEndsARecordToo() {
+        assertThat(send("?split=csv", "text/csv", "a,b\r1,\"x\ry\"\r\n2,\"z\r")
+                        .refused(400)
+                        .text("/reason"))
+                .contains("line 3");
+        topic = root.newTopic(1);
+        send("?split=csv", "text/csv", "a,b\r1,\"x\ry\"\r2,z\r").expect(201);
+        assertThat(payloads()).containsExactly("a,b", "1,\"x\ry\"", "2,z");
+    }
+
     @Test
     void anInboxSplitsWhatASpreadsheetSavedAsUnicode() {
         String inbox = root.post(topic + "/inboxes", "{'name': 'sheet', 'split': 'csv'}")

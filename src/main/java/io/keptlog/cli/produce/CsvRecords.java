@@ -8,9 +8,8 @@ import io.keptlog.domain.Limits;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.util.Arrays;
 
-/** Splits CSV of any length into its records that are not empty, each without its LF or CRLF. Holds one record at a time. For one thread. */
+/** Splits CSV of any length into its records that are not empty, each without its line end. Holds one record at a time. For one thread. */
 final class CsvRecords {
     private final InputStream in;
     private final String source;
@@ -54,10 +53,7 @@ final class CsvRecords {
             }
             position = Math.min(end + 1, buffered);
             if (end < buffered) {
-                byte[] bytes = record.toByteArray();
-                return bytes.length > 0 && bytes[bytes.length - 1] == '\r'
-                        ? Arrays.copyOf(bytes, bytes.length - 1)
-                        : bytes;
+                return record.toByteArray();
             }
         }
         csv.finish();

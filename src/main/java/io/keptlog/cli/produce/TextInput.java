@@ -143,7 +143,10 @@ final class TextInput {
             String start, String source, EventOptions.@Nullable Split split, Consumer<String> notes) {
         if (split == null && start.contains("\r\n")) {
             notes.accept("Lines of " + source + " end with CRLF. The CR stays a part of each message.");
-        } else if (split != EventOptions.Split.array && start.contains("\r") && !start.contains("\n")) {
+        } else if (split != EventOptions.Split.array
+                && split != EventOptions.Split.csv
+                && start.contains("\r")
+                && !start.contains("\n")) {
             notes.accept("Lines of " + source + " seem to end with CR, but only LF ends a message.");
         }
     }

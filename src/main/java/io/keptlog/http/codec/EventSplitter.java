@@ -92,7 +92,7 @@ final class EventSplitter {
             if (shouldBeJson && !json && notJson++ == 0) {
                 firstNotJson = index;
             }
-            if (events == 0 && !json) {
+            if (events == 0 && !json && !csv) {
                 firstHasCr = Bytes.asList(line).subList(0, length).contains((byte) '\r');
             }
         } catch (KeptlogException e) {
