@@ -9,6 +9,7 @@ import io.keptlog.cluster.bookies.BookieRacks;
 import io.keptlog.cluster.ledgers.LedgerClient;
 import io.keptlog.cluster.ledgers.PartitionStorage;
 import io.keptlog.cluster.ledgers.ReadMemory;
+import io.keptlog.cluster.ledgers.StaleMetadataCheck;
 import io.keptlog.cluster.metadata.CatalogValues;
 import io.keptlog.cluster.metadata.ClusterCatalog;
 import io.keptlog.cluster.metadata.ClusterMetadata;
@@ -87,6 +88,7 @@ public final class BookKeeperStore implements AutoCloseable {
     private final ClusterReports reports;
     private final QuorumPolicy defaultPolicy;
     private final PartitionStorage storage;
+    private final StaleMetadataCheck staleMetadata;
     private final PartitionOwnership ownership;
     private final PartitionRouter router;
     private final PartitionHandover handover;
@@ -141,7 +143,8 @@ public final class BookKeeperStore implements AutoCloseable {
         defaultPolicy = settings.defaultPolicy();
         storage = new PartitionStorage(
                 metadata, client, bookieMonitor, pendingBytes, clock, readMemory, settings.consumerLimit());
-        ownership = new PartitionOwnership(catalog, brokers, storage, executor);
+        staleMetadata = new StaleMetadataCheck(client, metadata, catalog, reports, clock);
+        ownership = new PartitionOwnership(catalog, brokers, storage, staleMetadata, executor);
         router = new PartitionRouter(brokers, ownership);
         handover = new PartitionHandover(brokers, ownership, peers, executor);
         balancer = new OwnershipBalancer(catalog, brokers, ownership, router, handover, client, executor);
@@ -305,7 +308,10 @@ public final class BookKeeperStore implements AutoCloseable {
         brokers.live()
                 .forEach(broker -> tryOut(
                         () -> peers.catalogChanged(broker.peerAddress(), Deadline.inMillis(TELL_BROKERS_MILLIS))));
-        tryOut(() -> storage.warmUp(defaultPolicy));
+        tryOut(() -> {
+            staleMetadata.checkNewBookies();
+            storage.warmUp(defaultPolicy);
+        });
     }
 
     private static void tryOut(Runnable step) {

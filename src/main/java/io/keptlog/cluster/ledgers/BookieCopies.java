@@ -22,6 +22,7 @@ import org.apache.bookkeeper.proto.checksum.DigestManager;
 public final class BookieCopies {
     // On the wire, an entry begins with its ledger, its ID, the last confirmed entry and the
     // length of the ledger up to here, with 8 bytes each.
+    private static final int ENTRY_ID_AT = 8;
     private static final int LAST_CONFIRMED_AT = 16;
     private static final int LENGTH_AT = 24;
 
@@ -64,6 +65,11 @@ public final class BookieCopies {
         return read;
     }
 
+    /** As {@link #read}, for the last entry that the bookie has of a ledger. The metadata store need not know the ledger. */
+    CompletableFuture<Entry> readLast(String bookie, long ledgerId) {
+        return read(bookie, new EntryPosition(ledgerId, BookieProtocol.LAST_ADD_CONFIRMED));
+    }
+
     private Entry entry(EntryPosition position, ByteBuf buffer) throws BKException.BKDigestMatchException {
         int at = buffer.readerIndex();
         if (buffer.readableBytes() < DigestManager.METADATA_LENGTH) {
@@ -71,7 +77,10 @@ public final class BookieCopies {
         }
         long lastConfirmed = buffer.getLong(at + LAST_CONFIRMED_AT);
         long length = buffer.getLong(at + LENGTH_AT);
-        ByteBuf data = digest(position.ledgerId()).verifyDigestAndReturnData(position.entryId(), buffer);
+        long entryId = position.entryId() == BookieProtocol.LAST_ADD_CONFIRMED
+                ? buffer.getLong(at + ENTRY_ID_AT)
+                : position.entryId();
+        ByteBuf data = digest(position.ledgerId()).verifyDigestAndReturnData(entryId, buffer);
         var bytes = new byte[data.readableBytes()];
         data.readBytes(bytes);
         return new Entry(bytes, lastConfirmed, length);

@@ -9,6 +9,7 @@ import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.SharedBytes;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -93,6 +94,12 @@ final class EntryReader implements AutoCloseable {
         }
     }
 
+    /** Makes the next read look up the ledger's bookies again, and returns the policy that the ledger was created with. */
+    QuorumPolicy reopen(long ledgerId, Deadline deadline) {
+        handles.invalidate(ledgerId);
+        return client.policy(ledgerId, deadline);
+    }
+
     StoredFrame one(long ledgerId, long entryId, Deadline deadline) {
         StoredFrame early = readAhead.remove(new EntryPosition(ledgerId, entryId));
         if (early != null) {
@@ -158,7 +165,9 @@ final class EntryReader implements AutoCloseable {
                     ErrorCode.PARTITION_READ_TIMEOUT,
                     "Entries " + first + " to " + last + " of ledger " + ledgerId + " did not arrive in time.");
         } catch (ExecutionException e) {
-            handles.invalidate(ledgerId);
+            if (!LedgerClient.isAbsentFromBookies(e.getCause())) {
+                handles.invalidate(ledgerId);
+            }
             String what = "Entries " + first + " to " + last + " of ledger " + ledgerId;
             // Only these two can be damage. A bookie may also answer "no such entry" for a corrupt copy
             // (https://github.com/apache/bookkeeper/issues/2908).

@@ -369,7 +369,7 @@ final class LedgerAppender implements AddEntryCallback {
                 submitted.lastHeaderCrc(),
                 confirmed.endOffset(),
                 batch.producer(),
-                false,
+                reader.followsGap(submitted.endOffset()),
                 batch.idempotencyKey(),
                 body.compression());
         submittedSaved += BlockTable.savedBytes(header, MemorySegment.ofArray(body.bytes()));

@@ -206,6 +206,16 @@ public final class LedgerClient implements AutoCloseable {
                 .execute();
     }
 
+    /** Takes the ID that the next ledger would have got. */
+    CompletableFuture<Long> newLedgerId() {
+        var id = new CompletableFuture<Long>();
+        bookKeeper
+                .getLedgerManagerFactory()
+                .newLedgerIdGenerator()
+                .generateLedgerId((code, taken) -> answer(id, code, taken));
+        return id;
+    }
+
     /** Completes normally if the ledger does not exist. */
     CompletableFuture<Void> deleteLedger(long ledgerId) {
         return bookKeeper.newDeleteLedgerOp().withLedgerId(ledgerId).execute().exceptionallyCompose(e -> {

@@ -28,7 +28,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.LongConsumer;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.apache.bookkeeper.client.LedgerHandle;
 import org.apache.bookkeeper.mledger.impl.ManagedLedgerImpl;
@@ -48,23 +48,25 @@ public final class LedgerLog extends OwnedLog {
 
     private final LedgerClient client;
     private final BookieMonitor bookieMonitor;
-    private final LongConsumer recordLedger;
+    private final Consumer<HighWaterMark> raiseMark;
     private final ManagedLedgerImpl ledger;
     private final LedgerAppender appender;
     private final LedgerRoller roller;
     private final LedgerListLimit listLimit;
     private final ProducerSnapshots producers;
 
-    private volatile long newestRecordedLedger = -1;
+    private volatile HighWaterMark savedMark;
 
     /**
-     * @param recordLedger stores that a ledger has messages, as evidence for the next opening
+     * @param savedMark the high-water mark that the metadata store has
+     * @param raiseMark stores a higher one
      */
     LedgerLog(
             PartitionSpec spec,
             LedgerClient client,
             BookieMonitor bookieMonitor,
-            LongConsumer recordLedger,
+            HighWaterMark savedMark,
+            Consumer<HighWaterMark> raiseMark,
             ManagedLedgerImpl ledger,
             LedgerAppender appender,
             LedgerRoller roller,
@@ -76,7 +78,8 @@ public final class LedgerLog extends OwnedLog {
         super(spec, reader, appender.epoch(), firstOffset, trimReason);
         this.client = client;
         this.bookieMonitor = bookieMonitor;
-        this.recordLedger = recordLedger;
+        this.savedMark = savedMark;
+        this.raiseMark = raiseMark;
         this.ledger = ledger;
         this.appender = appender;
         this.roller = roller;
@@ -149,7 +152,7 @@ public final class LedgerLog extends OwnedLog {
 
     private Evidence evidence(long end, Supplier<EntryPosition> position, Deadline deadline) {
         try {
-            return end <= firstOffset() ? Evidence.ON_STABLE_STORAGE : evidence(position.get(), deadline);
+            return end <= firstSurvivingOffset() ? Evidence.ON_STABLE_STORAGE : evidence(position.get(), deadline);
         } catch (RuntimeException e) {
             throw ClusterErrors.afterAppend(e);
         }
@@ -247,7 +250,7 @@ public final class LedgerLog extends OwnedLog {
         long newFirst = Math.max(deleted.getLast().endOffset(), firstOffset());
         producers.requireSnapshotUpTo(newFirst, appender);
         var deadline = Deadline.inMillis(Limits.LEDGER_OPEN_MAX_MILLIS);
-        EntryPosition last = reader.find(newFirst - 1, deadline);
+        EntryPosition last = reader.lastEntryBefore(newFirst, deadline);
         // Moved first, so that readers are told of a gap and not of damage.
         trimmed(newFirst, reason);
         try {
@@ -293,12 +296,29 @@ public final class LedgerLog extends OwnedLog {
                 .anyMatch(bookie -> !writable.contains(bookie) && !bookieMonitor.allSynced(List.of(bookie)));
     }
 
+    /** A ledger that has messages must not be missing at the next opening, so this does not wait for the next regular write of the mark. */
     private void recordNewestLedger() {
-        EntryPosition last = reader.lastConfirmed();
-        if (last.entryId() >= 0 && last.ledgerId() > newestRecordedLedger) {
-            recordLedger.accept(last.ledgerId());
-            newestRecordedLedger = last.ledgerId();
+        if (reader.lastFrame().messages().ledgerId() > savedMark.messages().ledgerId()) {
+            saveHighWaterMark(null);
         }
+    }
+
+    /**
+     * Writes the high-water mark to the metadata store if it has moved. It may be called after {@link #close}.
+     *
+     * @param offsets the partition's consumer offsets; null unless they are open
+     * @return whether it has moved
+     */
+    public boolean saveHighWaterMark(@Nullable OffsetLedger offsets) {
+        HighWaterMark before = savedMark;
+        HighWaterMark now = before.max(reader.lastFrame())
+                .max(HighWaterMark.ofOffsets(offsets == null ? EntryPosition.NONE : offsets.lastConfirmed()));
+        if (now.equals(before)) {
+            return false;
+        }
+        raiseMark.accept(now);
+        savedMark = now;
+        return true;
     }
 
     /** Ends the open ledger now, or with the next append if one is in flight. Does nothing if the next ledger cannot be created. */

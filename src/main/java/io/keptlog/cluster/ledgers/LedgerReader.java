@@ -20,7 +20,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -28,9 +27,10 @@ import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a partition: recent frames from memory, older ones from the bookies. The managed ledger may have added an entry twice after a failure: a frame that
- * begins below the expected offset is such a repetition and is skipped. One that begins above it means damage, unless it says that it follows a gap, as a
- * restored frame can. Thread-safe.
+ * Reads a partition: recent frames from memory, older ones from the bookies. Thread-safe.
+ *
+ * <p>A frame that begins below the expected offset is skipped, because the managed ledger may add an entry twice after a failure. One that begins above it
+ * leaves a gap for the reader if the entries between them are lost, or if its header says that it follows a gap. Otherwise the partition is damaged.
  */
 final class LedgerReader implements AutoCloseable {
     private static final int ENTRIES_PER_READ_MAX = 256;
@@ -39,7 +39,8 @@ final class LedgerReader implements AutoCloseable {
     private static final int FRAME_COST_MIN_BYTES = 2 << 10;
 
     private final Supplier<NavigableMap<Long, Long>> entries;
-    private final FrameChain openedAt;
+    private final SurvivingEntries surviving;
+    private final GapListener gaps;
     private final EntryReader reader;
     private final OffsetLocator locator;
     private final TailCache recent;
@@ -48,14 +49,27 @@ final class LedgerReader implements AutoCloseable {
     private final Map<Long, End> ends = new ConcurrentHashMap<>();
     private volatile Tail tail;
 
-    /** The bookies have nothing of the ledgers before this one. */
-    private volatile long oldestLedger;
+    private volatile FrameChain openedAt;
 
-    /** The last confirmed entry and the end of its frame. */
-    private record Tail(EntryPosition position, long endOffset, long savedTotal) {}
+    /** Where the log goes on after the loss of its newest messages; −1 if it was opened without such a loss. */
+    private volatile long gapEnd = -1;
+
+    /** The last surviving entry and the end of its frame. */
+    private record Tail(EntryPosition position, long endOffset, long savedTotal) {
+        static final Tail NONE = new Tail(EntryPosition.NONE, 0, 0);
+
+        static Tail of(StoredFrame frame) {
+            return new Tail(frame.position(), frame.endOffset(), frame.savedTotal());
+        }
+    }
+
+    /** Learns of lost entries before the reader that has found them does. */
+    interface GapListener {
+        void lost(long fromOffset, long toOffset);
+    }
 
     /**
-     * Reads the last entry to find the end of the log.
+     * Reads the last surviving entry to find the end of the log.
      *
      * @param reader is closed with this one
      * @param entries the number of confirmed entries of each ledger that has any, oldest first
@@ -65,29 +79,50 @@ final class LedgerReader implements AutoCloseable {
             EntryReader reader,
             Supplier<NavigableMap<Long, Long>> entries,
             FrameChain endIfEmpty,
+            List<HighWaterMark.Discarded> discarded,
+            GapListener gaps,
             ReadMemory memory,
             Deadline deadline) {
         this.entries = entries;
         this.reader = reader;
-        this.locator = new OffsetLocator(reader, memory.recent());
+        this.gaps = gaps;
+        this.surviving = new SurvivingEntries(reader);
+        this.locator = new OffsetLocator(surviving, memory.recent());
         this.recent = new TailCache(memory.recent());
         this.unread = memory.unread().share();
         this.inflated = memory.inflated();
-        Map.Entry<Long, Long> last = entries.get().lastEntry();
-        if (last == null) {
-            openedAt = endIfEmpty;
-            tail = new Tail(EntryPosition.NONE, openedAt.endOffset(), 0);
-        } else {
-            StoredFrame frame = reader.one(last.getKey(), last.getValue() - 1, deadline);
-            openedAt = frame.chain();
-            tail = new Tail(frame.position(), openedAt.endOffset(), frame.savedTotal());
+        NavigableMap<Long, Long> ledgers = entries.get();
+        for (HighWaterMark.Discarded some : discarded) {
+            EntryPosition after = some.after();
+            ledgers.subMap(after.ledgerId(), true, some.lastLedger(), true)
+                    .forEach((id, count) ->
+                            surviving.markLost(id, id == after.ledgerId() ? after.entryId() + 1 : 0, count));
         }
+        StoredFrame last = null;
+        for (var newest = ledgers.descendingMap().entrySet().iterator(); last == null && newest.hasNext(); ) {
+            Map.Entry<Long, Long> ledger = newest.next();
+            last = surviving.last(ledger.getKey(), ledger.getValue(), deadline);
+        }
+        openedAt = last == null ? endIfEmpty : last.chain();
+        tail = last == null ? Tail.NONE : Tail.of(last);
         recent.open();
     }
 
     /** The end of the log when it was opened. */
     FrameChain openedAt() {
         return openedAt;
+    }
+
+    /** Moves the end of the log past lost messages, so that their offsets are not used again. Call it before the first read or append. */
+    void skipLostEnd(long endOffset) {
+        FrameChain last = openedAt;
+        openedAt = new FrameChain(endOffset, last.lastHeaderCrc(), last.epoch(), last.lastAppendTimeMicros());
+        gapEnd = endOffset;
+    }
+
+    /** Whether a frame with this base offset is the first after {@link #skipLostEnd}. */
+    boolean followsGap(long baseOffset) {
+        return baseOffset == gapEnd;
     }
 
     private static Deadline deadline() {
@@ -98,7 +133,7 @@ final class LedgerReader implements AutoCloseable {
     void confirmed(StoredFrame frame) {
         recent.add(frame);
         locator.seen(frame);
-        tail = new Tail(frame.position(), frame.endOffset(), frame.savedTotal());
+        tail = Tail.of(frame);
     }
 
     /** {@link StoredFrame#savedTotal} of the last confirmed entry. */
@@ -120,63 +155,50 @@ final class LedgerReader implements AutoCloseable {
         return saved.get();
     }
 
-    /** The last confirmed entry. */
-    EntryPosition lastConfirmed() {
-        return tail.position();
+    /** The last surviving entry, and the end of its frame; 0 if there is none. */
+    HighWaterMark lastFrame() {
+        Tail last = tail;
+        return HighWaterMark.ofMessages(last.endOffset(), last.position());
     }
 
     /** Ledger → number of confirmed entries, oldest first, without empty ledgers. */
     NavigableMap<Long, Long> entries() {
-        return entries.get().tailMap(oldestLedger, true);
+        return entries.get();
     }
 
-    /** Where the frame is that holds an offset. */
+    /** As {@link #entries}, without those at the end of a ledger that are known to be lost. */
+    NavigableMap<Long, Long> survivingEntries() {
+        return surviving.withoutLostEnds(entries());
+    }
+
+    /** Where the frame is that holds an offset, or the last one before it. */
     EntryPosition find(long offset, Deadline deadline) {
         Tail last = tail;
-        if (offset == last.endOffset() - 1) {
+        if (offset >= last.endOffset() - 1) {
             return last.position();
         }
         StoredFrame near = recent.find(offset);
         return near != null ? near.position() : locator.atOrBefore(offset, entries(), deadline);
     }
 
-    /**
-     * Leaves out the oldest ledgers as far as all of their bookies say that they don't have them, as after a restore of older metadata. Deletes nothing, so
-     * the next owner asks again.
-     *
-     * @return the ledgers that are left out
-     */
-    List<Long> skipLostLedgers(Deadline deadline) {
-        var lost = new ArrayList<Long>();
-        for (Map.Entry<Long, Long> ledger : entries().entrySet()) {
-            long id = ledger.getKey();
-            if (!isAbsent(() -> locator.baseOffset(id, deadline))
-                    || !isAbsent(() -> reader.one(id, ledger.getValue() - 1, deadline))) {
-                break;
-            }
-            lost.add(id);
-            oldestLedger = id + 1;
-        }
-        return lost;
+    /** The last entry to delete with the messages before an offset. A ledger is deleted only as a whole, so this includes its lost end. */
+    EntryPosition lastEntryBefore(long offset, Deadline deadline) {
+        EntryPosition last = find(offset - 1, deadline);
+        long count = entries().getOrDefault(last.ledgerId(), 0L);
+        return surviving.countWithoutLostEnd(last.ledgerId(), count) == last.entryId() + 1
+                ? new EntryPosition(last.ledgerId(), count - 1)
+                : last;
     }
 
-    private static boolean isAbsent(Runnable read) {
-        try {
-            read.run();
-            return false;
-        } catch (KeptlogException e) {
-            if (e.getCause() instanceof ExecutionException failed
-                    && LedgerClient.isAbsentFromBookies(failed.getCause())) {
-                return true;
-            }
-            throw e;
-        }
-    }
-
-    /** The offset of the oldest entry, or the end of a log without entries. */
+    /** The offset of the oldest surviving entry, or the end of a log without one. */
     long firstOffset(Deadline deadline) {
-        NavigableMap<Long, Long> ledgers = entries();
-        return ledgers.isEmpty() ? openedAt.endOffset() : locator.baseOffset(ledgers.firstKey(), deadline);
+        for (Map.Entry<Long, Long> ledger : entries().entrySet()) {
+            OffsetLocator.Start start = locator.start(ledger.getKey(), ledger.getValue(), deadline);
+            if (start != null) {
+                return start.baseOffset();
+            }
+        }
+        return openedAt.endOffset();
     }
 
     void forgetBefore(long offset) {
@@ -217,19 +239,32 @@ final class LedgerReader implements AutoCloseable {
             if (near != null) {
                 slice.add(near);
             } else {
-                scan(slice.nextOffset(), visibleEnd, deadline, frame -> {
-                    slice.add(frame);
+                long reached = scan(slice.nextOffset(), visibleEnd, deadline, frame -> {
+                    if (frame.baseOffset() < visibleEnd) {
+                        slice.add(frame);
+                    }
                     return slice.full() ? 0 : 1 + slice.bytesLeft() / frame.originalLengthBytes();
                 });
+                if (!slice.full()) {
+                    slice.skipTo(Math.min(reached, visibleEnd));
+                }
             }
         }
     }
 
-    /** Whole frames, beginning with the one that holds the offset, until they count as so many bytes. */
+    /**
+     * Whole frames for the archive, beginning with the one that holds the offset, until they count as so many bytes.
+     *
+     * @throws KeptlogException PARTITION_DAMAGED: entries are lost there. The archive may still have them, and must not replace them by a gap
+     */
     List<StoredFrame> frames(long fromOffset, long endOffset, long bytes, Deadline deadline) {
         var found = new ArrayList<StoredFrame>();
         var left = new AtomicLong(bytes);
         ToLongFunction<StoredFrame> take = frame -> {
+            long expected = found.isEmpty() ? fromOffset : found.getLast().endOffset();
+            if (frame.baseOffset() > expected && !frame.header().afterGap()) {
+                throw damaged(expected, frame.baseOffset());
+            }
             found.add(frame);
             int cost = Math.max(FRAME_COST_MIN_BYTES, frame.lengthBytes());
             return Math.max(0, Math.ceilDiv(left.addAndGet(-cost), cost));
@@ -237,8 +272,12 @@ final class LedgerReader implements AutoCloseable {
         for (long next = fromOffset;
                 next < endOffset && left.get() > 0;
                 next = found.getLast().endOffset()) {
+            int before = found.size();
             StoredFrame near = recent.find(next);
             long unused = near == null ? scan(next, endOffset, deadline, take) : take.applyAsLong(near);
+            if (found.size() == before) {
+                throw damaged(next, endOffset);
+            }
         }
         if (!found.isEmpty()) {
             locator.rememberEnd(found.getLast());
@@ -258,29 +297,34 @@ final class LedgerReader implements AutoCloseable {
     }
 
     /**
-     * Reads frames from the bookies, at least one.
+     * Reads frames from the bookies: at least one, unless all up to the end offset are lost.
      *
      * @param each returns how many more entries to read at once, or 0 to stop. Frames of one log are mostly alike, so it can estimate them
-     * @return where the last frame ended
+     * @return where the last frame ended, or the end offset if there was none
      */
     private long scan(long fromOffset, long endOffset, Deadline deadline, ToLongFunction<StoredFrame> each) {
         NavigableMap<Long, Long> ledgers = entries();
-        if (ledgers.isEmpty()) {
-            throw damaged(fromOffset, endOffset);
-        }
-        EntryPosition position = locator.atOrBefore(fromOffset, ledgers, deadline);
+        EntryPosition start =
+                ledgers.isEmpty() ? EntryPosition.NONE : locator.atOrBefore(fromOffset, ledgers, deadline);
         long next = fromOffset;
-        long first = position.entryId();
+        long previousEnd = fromOffset;
+        boolean afterLostEntries = false;
+        long first = start.entryId();
         long step = 1;
         for (Map.Entry<Long, Long> ledger :
-                ledgers.tailMap(position.ledgerId(), true).entrySet()) {
-            while (first < ledger.getValue()) {
-                long last = Math.min(ledger.getValue(), first + step) - 1;
-                List<StoredFrame> frames = reader.range(ledger.getKey(), first, last, deadline);
+                ledgers.tailMap(start.ledgerId(), true).entrySet()) {
+            long count = ledger.getValue();
+            while (first < count) {
+                List<StoredFrame> frames =
+                        surviving.range(ledger.getKey(), first, Math.min(count, first + step) - 1, count, deadline);
+                afterLostEntries |=
+                        frames.isEmpty() || frames.getFirst().position().entryId() > first;
                 for (StoredFrame frame : frames) {
                     if (frame.baseOffset() > next && !frame.header().afterGap()) {
-                        throw damaged(next, frame.baseOffset());
+                        requireLost(afterLostEntries, previousEnd, frame.baseOffset());
                     }
+                    afterLostEntries = false;
+                    previousEnd = frame.endOffset();
                     if (frame.endOffset() > next) {
                         locator.seen(frame);
                         next = frame.endOffset();
@@ -291,14 +335,24 @@ final class LedgerReader implements AutoCloseable {
                         step = Math.min(wanted, Math.min(ENTRIES_PER_READ_MAX, step * 4));
                     }
                 }
-                first += frames.size();
+                first = frames.isEmpty() ? count : frames.getLast().position().entryId() + 1;
             }
             first = 0;
         }
-        if (next == fromOffset) {
-            throw damaged(fromOffset, endOffset);
+        if (next > fromOffset) {
+            return next;
         }
-        return next;
+        if (endOffset > gapEnd) {
+            requireLost(afterLostEntries, previousEnd, endOffset);
+        }
+        return endOffset;
+    }
+
+    private void requireLost(boolean entriesAreLost, long fromOffset, long toOffset) {
+        if (!entriesAreLost) {
+            throw damaged(fromOffset, toOffset);
+        }
+        gaps.lost(fromOffset, toOffset);
     }
 
     private static KeptlogException damaged(long from, long to) {
@@ -315,7 +369,11 @@ final class LedgerReader implements AutoCloseable {
         }
         Deadline deadline = deadline();
         EntryPosition position = locator.beforeTime(micros, ledgers, deadline);
-        StoredFrame frame = reader.one(position.ledgerId(), position.entryId(), deadline);
+        StoredFrame frame = surviving.next(
+                position.ledgerId(), position.entryId(), ledgers.getOrDefault(position.ledgerId(), 0L), deadline);
+        if (frame == null) {
+            return firstOffset;
+        }
         long found = frame.header().appendTimeMicros() >= micros ? frame.baseOffset() : frame.endOffset();
         return Math.clamp(found, firstOffset, visibleEnd);
     }
@@ -332,10 +390,13 @@ final class LedgerReader implements AutoCloseable {
     /** Where a ledger ends when it has so many entries. */
     private record End(long entries, long endOffset, long appendTimeMicros) {}
 
-    private End end(long ledgerId, long count, Deadline deadline) {
+    private @Nullable End end(long ledgerId, long count, Deadline deadline) {
         End known = ends.get(ledgerId);
         if (known == null || known.entries() != count) {
-            StoredFrame last = reader.one(ledgerId, count - 1, deadline);
+            StoredFrame last = surviving.last(ledgerId, count, deadline);
+            if (last == null) {
+                return null;
+            }
             known = new End(count, last.endOffset(), last.header().appendTimeMicros());
             ends.put(ledgerId, known);
         }
@@ -356,17 +417,16 @@ final class LedgerReader implements AutoCloseable {
             long id = ledger.getKey();
             LedgerFacts known = facts.getOrDefault(id, LedgerFacts.UNKNOWN);
             End last = end(id, ledger.getValue(), deadline);
+            OffsetLocator.Start first = locator.start(id, ledger.getValue(), deadline);
+            if (first == null || last == null) {
+                continue;
+            }
             long newestMicros = last.appendTimeMicros();
             if (open != null && id == open) {
-                active = new ActiveSegment(
-                        last.endOffset(), known.sizeBytes(), locator.firstAppendMicros(id, deadline), newestMicros);
+                active = new ActiveSegment(last.endOffset(), known.sizeBytes(), first.appendTimeMicros(), newestMicros);
             } else {
                 sealed.add(new SealedSegment(
-                        locator.baseOffset(id, deadline),
-                        last.endOffset(),
-                        known.sizeBytes(),
-                        newestMicros,
-                        known.closedMicros()));
+                        first.baseOffset(), last.endOffset(), known.sizeBytes(), newestMicros, known.closedMicros()));
             }
         }
         return new Segments(List.copyOf(sealed), active);

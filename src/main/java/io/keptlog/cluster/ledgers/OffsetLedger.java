@@ -2,6 +2,7 @@
 package io.keptlog.cluster.ledgers;
 
 import io.keptlog.cluster.bookies.BookieMonitor;
+import io.keptlog.cluster.ledgers.StoredFrame.EntryPosition;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.domain.ConsumerKey;
@@ -31,6 +32,7 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
+import java.util.stream.LongStream;
 import org.apache.bookkeeper.client.api.LedgerEntries;
 import org.apache.bookkeeper.client.api.LedgerEntry;
 import org.apache.bookkeeper.client.api.ReadHandle;
@@ -78,7 +80,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     private long newest;
     private long entries;
     private long bytes;
-    private long lastEntryId = -1;
+    private volatile EntryPosition lastConfirmed = EntryPosition.NONE;
     private boolean broken;
     private boolean closing;
 
@@ -94,9 +96,10 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
      * Fences the former owner and reads its offsets.
      *
      * @param numbers gives every write of this broker a different number
-     * @param lost is told the ledger if its bookies have nothing of it, before the offsets start again empty
+     * @param highWaterMark the last entry that an earlier owner has seen confirmed
+     * @param lost is told the ledger if its bookies have lost entries. The offsets then go back to the state before the first of those
      */
-    public OffsetLedger(
+    OffsetLedger(
             LedgerClient client,
             ClusterMetadata metadata,
             String partition,
@@ -104,6 +107,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
             BookieMonitor bookieMonitor,
             ConsumerLimit limit,
             AtomicLong numbers,
+            EntryPosition highWaterMark,
             LongConsumer lost) {
         this.limit = limit;
         this.client = client;
@@ -117,8 +121,21 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
         this.newest = firstNumber;
         this.pointer = Pointer.read(metadata, path);
         if (pointer != null) {
-            takeOver(pointer, recover(pointer.ledgerId(), lost, Deadline.inMillis(OPEN_WAIT_MILLIS)));
+            takeOver(pointer, recover(pointer.ledgerId(), highWaterMark, lost, Deadline.inMillis(OPEN_WAIT_MILLIS)));
         }
+    }
+
+    /** For offsets without a high-water mark. */
+    public OffsetLedger(
+            LedgerClient client,
+            ClusterMetadata metadata,
+            String partition,
+            QuorumPolicy policy,
+            BookieMonitor bookieMonitor,
+            ConsumerLimit limit,
+            AtomicLong numbers,
+            LongConsumer lost) {
+        this(client, metadata, partition, policy, bookieMonitor, limit, numbers, EntryPosition.NONE, lost);
     }
 
     /** With too few bookies for a new ledger, the offsets can still be read. A new version of the name then stops the former owner from starting one. */
@@ -139,42 +156,61 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
         return ClusterMetadata.ROOT + "/offsets/" + partition;
     }
 
-    /** Returns false if the offsets are lost. */
-    private boolean recover(long ledgerId, LongConsumer lost, Deadline deadline) {
+    /** Returns false if nothing is left of the offsets. */
+    private boolean recover(long ledgerId, EntryPosition highWaterMark, LongConsumer lost, Deadline deadline) {
         try {
             ReadHandle handle = deadline.get(client.openLedger(ledgerId, true));
             long last = handle.getLastAddConfirmed();
-            // Its snapshot was confirmed before it was named, so it was not empty.
-            if (last < 0 || (isAbsent(handle, 0, deadline) && isAbsent(handle, last, deadline))) {
-                lost.accept(ledgerId);
-                last = -1;
-            }
-            for (long at = 0; at <= last; at += ENTRIES_PER_READ) {
-                long to = Math.min(last, at + ENTRIES_PER_READ - 1);
-                try (LedgerEntries read = deadline.get(handle.readAsync(at, to))) {
-                    for (LedgerEntry entry : read) {
-                        OffsetEntry.apply(entry.getEntryBytes(), offsets, claims);
-                    }
+            long next = 0;
+            // After a failed read, shorter ones find the first lost entry.
+            for (int step = ENTRIES_PER_READ; next <= last && step > 0; ) {
+                long to = Math.min(last, next + step - 1);
+                if (applyUnlessLost(handle, next, to, deadline)) {
+                    next = to + 1;
+                } else {
+                    step /= 2;
                 }
             }
             var ignored = handle.closeAsync();
-            return last >= 0;
+            // The ledger's snapshot was confirmed before the pointer named it, so it had at least one entry.
+            long confirmedLast = Math.max(last, highWaterMark.ledgerId() == ledgerId ? highWaterMark.entryId() : 0);
+            if (next <= confirmedLast) {
+                lost.accept(ledgerId);
+            }
+            return next > 0;
         } catch (ExecutionException | TimeoutException e) {
             throw ClusterErrors.unavailable("The consumer offsets cannot be read", e);
         }
     }
 
-    private static boolean isAbsent(ReadHandle ledger, long entryId, Deadline deadline)
+    private boolean applyUnlessLost(ReadHandle from, long first, long last, Deadline deadline)
             throws ExecutionException, TimeoutException {
-        try {
-            deadline.get(ledger.readAsync(entryId, entryId)).close();
-            return false;
+        try (LedgerEntries read = deadline.get(from.readAsync(first, last))) {
+            for (LedgerEntry entry : read) {
+                OffsetEntry.apply(entry.getEntryBytes(), offsets, claims);
+            }
+            return true;
         } catch (ExecutionException e) {
             if (LedgerClient.isAbsentFromBookies(e.getCause())) {
-                return true;
+                return false;
             }
             throw e;
         }
+    }
+
+    /** The last entry that the bookies have confirmed to this owner. Never waits. */
+    EntryPosition lastConfirmed() {
+        return lastConfirmed;
+    }
+
+    /** The offset after the newest message that a consumer has committed or a group has claimed; 0 if there is none. */
+    long consumedEnd() {
+        return locked(() -> LongStream.concat(
+                        offsets.values().stream().mapToLong(stored -> stored.offset() + 1),
+                        claims.values().stream()
+                                .mapToLong(records -> records.last().end()))
+                .max()
+                .orElse(0));
     }
 
     /** Replaces the present ledger by a new one that begins with a snapshot. */
@@ -201,7 +237,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
         confirmed = newest;
         entries = 1;
         bytes = 0;
-        lastEntryId = snapshotEnd;
+        lastConfirmed = new EntryPosition(fresh.getId(), snapshotEnd);
         if (former != null) {
             // A crash before this leaves a small ledger that nothing refers to.
             var ignored = client.deleteLedger(former.ledgerId());
@@ -434,7 +470,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
                 broken = true;
             } else if (!broken) {
                 confirmed = Math.max(confirmed, number);
-                lastEntryId = entryId;
+                lastConfirmed = new EntryPosition(from.getId(), entryId);
                 unconfirmed.values().removeIf(n -> n <= confirmed);
             }
             changed.signalAll();
@@ -461,7 +497,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
                         "Not enough bookies confirmed the consumer offset in time; it may be stored.");
             }
             written = ledger;
-            entryId = lastEntryId;
+            entryId = lastConfirmed.entryId();
         } finally {
             lock.unlock();
         }

@@ -10,6 +10,7 @@ import java.util.NavigableMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the entry that holds an offset or a time, by binary search over the first entries of the ledgers and then over the entries of one. Places that were
@@ -24,18 +25,18 @@ final class OffsetLocator {
     /** One in so many entries is remembered. */
     private static final int REMEMBER_EVERY = 64;
 
-    private final EntryReader reader;
+    private final SurvivingEntries entries;
     private final ReadMemory.FrameMemory memory;
     private final Map<Long, Start> starts = new ConcurrentHashMap<>();
     private final ConcurrentSkipListMap<Long, EntryPosition> positions = new ConcurrentSkipListMap<>();
 
-    OffsetLocator(EntryReader reader, ReadMemory.FrameMemory memory) {
+    OffsetLocator(SurvivingEntries entries, ReadMemory.FrameMemory memory) {
         this.memory = memory;
-        this.reader = reader;
+        this.entries = entries;
     }
 
     /** Where an entry begins. */
-    private record Start(long baseOffset, long appendTimeMicros) {
+    record Start(long baseOffset, long appendTimeMicros) {
         static Start of(StoredFrame frame) {
             return new Start(frame.baseOffset(), frame.header().appendTimeMicros());
         }
@@ -68,20 +69,13 @@ final class OffsetLocator {
         }
     }
 
-    /** The base offset of a ledger that has entries. */
-    long baseOffset(long ledgerId, Deadline deadline) {
-        return start(ledgerId, deadline).baseOffset();
-    }
-
-    /** The append time of the first entry of a ledger that has entries. */
-    long firstAppendMicros(long ledgerId, Deadline deadline) {
-        return start(ledgerId, deadline).appendTimeMicros();
-    }
-
-    private Start start(long ledgerId, Deadline deadline) {
+    /** Where the first surviving entry of a ledger begins; null if all are lost. */
+    @Nullable
+    Start start(long ledgerId, long count, Deadline deadline) {
         Start known = starts.get(ledgerId);
-        if (known == null) {
-            known = Start.of(reader.one(ledgerId, 0, deadline));
+        StoredFrame first = known == null ? entries.next(ledgerId, 0, count, deadline) : null;
+        if (first != null) {
+            known = Start.of(first);
             starts.put(ledgerId, known);
         }
         return known;
@@ -112,42 +106,55 @@ final class OffsetLocator {
         if (above != null && above.getValue().ledgerId() == ledgerId) {
             high = Math.min(high, above.getValue().entryId() - 1);
         }
-        return newestEntry(ledgerId, low, Math.max(low, high), deadline, Start::baseOffset, offset);
+        return newestEntry(ledgerId, low, Math.max(low, high), ledgers, deadline, Start::baseOffset, offset);
     }
 
     /** The newest entry that was appended before the time, or the partition's first entry. */
     EntryPosition beforeTime(long micros, NavigableMap<Long, Long> ledgers, Deadline deadline) {
         ToLongFunction<Start> time = Start::appendTimeMicros;
         long ledgerId = newestLedger(ledgers, deadline, time, micros - 1);
-        return newestEntry(ledgerId, 0, ledgers.getOrDefault(ledgerId, 1L) - 1, deadline, time, micros - 1);
+        return newestEntry(ledgerId, 0, ledgers.getOrDefault(ledgerId, 1L) - 1, ledgers, deadline, time, micros - 1);
     }
 
     private long newestLedger(
             NavigableMap<Long, Long> ledgers, Deadline deadline, ToLongFunction<Start> key, long atMost) {
-        List<Long> ids = new ArrayList<>(ledgers.keySet());
+        List<Map.Entry<Long, Long>> all = new ArrayList<>(ledgers.entrySet());
         int low = 0;
-        int high = ids.size() - 1;
+        int high = all.size() - 1;
         while (low < high) {
             int middle = (low + high + 1) >>> 1;
-            if (key.applyAsLong(start(ids.get(middle), deadline)) <= atMost) {
-                low = middle;
+            int at = middle - 1;
+            Start start = null;
+            while (start == null && ++at <= high) {
+                start = start(all.get(at).getKey(), all.get(at).getValue(), deadline);
+            }
+            if (start != null && key.applyAsLong(start) <= atMost) {
+                low = at;
             } else {
                 high = middle - 1;
             }
         }
-        return ids.get(low);
+        return all.get(low).getKey();
     }
 
     private EntryPosition newestEntry(
-            long ledgerId, long from, long to, Deadline deadline, ToLongFunction<Start> key, long atMost) {
+            long ledgerId,
+            long from,
+            long to,
+            NavigableMap<Long, Long> ledgers,
+            Deadline deadline,
+            ToLongFunction<Start> key,
+            long atMost) {
         long low = from;
         long high = to;
         while (low < high) {
             long middle = (low + high + 1) >>> 1;
-            StoredFrame frame = reader.one(ledgerId, middle, deadline);
-            remember(frame);
-            if (key.applyAsLong(Start.of(frame)) <= atMost) {
-                low = middle;
+            StoredFrame frame = entries.next(ledgerId, middle, ledgers.getOrDefault(ledgerId, 0L), deadline);
+            if (frame != null) {
+                remember(frame);
+            }
+            if (frame != null && key.applyAsLong(Start.of(frame)) <= atMost) {
+                low = frame.position().entryId();
             } else {
                 high = middle - 1;
             }

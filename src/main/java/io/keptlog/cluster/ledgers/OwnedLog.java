@@ -5,6 +5,7 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability.AtRisk;
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
@@ -28,6 +29,10 @@ public abstract class OwnedLog implements PartitionLog, LedgerSyncTarget, AutoCl
     private final long epoch;
     private volatile long firstOffset;
     private volatile Gap.Reason trimReason;
+
+    /** Where the oldest frame began when the log was opened. It is above the first offset if the oldest messages are lost. */
+    private final long firstFrameOffset;
+
     /** The bytes that compression has saved in messages that are deleted. */
     private volatile long savedBeforeFirst;
 
@@ -40,6 +45,7 @@ public abstract class OwnedLog implements PartitionLog, LedgerSyncTarget, AutoCl
         this.epoch = epoch;
         this.firstOffset = firstOffset;
         this.trimReason = trimReason;
+        this.firstFrameOffset = reader.firstOffset(Deadline.inMillis(Limits.LEDGER_READ_MAX_MILLIS));
         this.savedBeforeFirst = savedBefore(firstOffset);
     }
 
@@ -55,6 +61,11 @@ public abstract class OwnedLog implements PartitionLog, LedgerSyncTarget, AutoCl
 
     long firstOffset() {
         return firstOffset;
+    }
+
+    /** The first offset that is neither deleted nor lost. */
+    long firstSurvivingOffset() {
+        return Math.max(firstOffset, firstFrameOffset);
     }
 
     void trimmed(long newFirstOffset, Gap.Reason reason) {
@@ -77,9 +88,9 @@ public abstract class OwnedLog implements PartitionLog, LedgerSyncTarget, AutoCl
         }
     }
 
-    /** Ledger → number of confirmed entries, oldest first, without empty ledgers. */
+    /** Ledger → number of confirmed entries, oldest first, without empty ledgers and without lost entries at their ends. */
     public NavigableMap<Long, Long> entries() {
-        return reader.entries();
+        return reader.survivingEntries();
     }
 
     @Override
@@ -92,16 +103,23 @@ public abstract class OwnedLog implements PartitionLog, LedgerSyncTarget, AutoCl
         return reader.offsetAt(timestampMicros, firstOffset, persistedEnd());
     }
 
-    /** Never waits. */
+    /** The frames that the archive can read, which excludes lost messages at both ends. Never waits. */
     public ArchivedCluster.Tail tail() {
         LogStatus now = status();
+        long first = Math.max(now.firstOffset(), firstFrameOffset);
         return new ArchivedCluster.Tail(
-                spec.ref(), spec.incarnation(), now.firstOffset(), trimReason, now.endOffset(), epoch, now.sizeBytes());
+                spec.ref(),
+                spec.incarnation(),
+                first,
+                first > now.firstOffset() ? Gap.Reason.DAMAGE : trimReason,
+                Math.max(first, Math.min(now.endOffset(), reader.lastFrame().endOffset())),
+                epoch,
+                now.sizeBytes());
     }
 
     /** See {@link ArchivedCluster#frames}. */
     public List<ArchivedCluster.Frame> frames(long fromOffset, long endOffset, Deadline deadline) {
-        if (fromOffset < firstOffset) {
+        if (fromOffset < firstSurvivingOffset()) {
             return List.of();
         }
         return reader.frames(fromOffset, endOffset, FRAMES_BYTES, deadline).stream()

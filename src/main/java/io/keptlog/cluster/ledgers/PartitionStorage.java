@@ -2,6 +2,7 @@
 package io.keptlog.cluster.ledgers;
 
 import io.keptlog.cluster.bookies.BookieMonitor;
+import io.keptlog.cluster.ledgers.PartitionRecords.PartitionRecord;
 import io.keptlog.cluster.ledgers.StoredFrame.EntryPosition;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.cluster.metadata.ClusterReports;
@@ -19,15 +20,12 @@ import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.PartitionSpec.LogOptions;
 import io.keptlog.domain.QuorumPolicy;
-import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.SharedBytes;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
-import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.producer.ProducerStates;
-import java.nio.charset.StandardCharsets;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Optional;
@@ -39,7 +37,6 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
-import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.apache.bookkeeper.client.api.LedgerMetadata;
 import org.apache.bookkeeper.client.api.ReadHandle;
@@ -52,11 +49,12 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Creates, opens and deletes the ledgers and metadata of partitions. Opening a log fences its former owner, recovers the last ledger, finds the end of the log
- * and starts a new ledger. If there are too few bookies for a new ledger, the partition is opened read-only. Thread-safe.
+ * and starts a new ledger. If the bookies have less than the {@link HighWaterMark}, the loss is reported and the log goes on at the mark.
+ * If there are too few bookies for a new ledger, the partition is opened read-only. Thread-safe.
  */
 public final class PartitionStorage {
     private static final Logger LOG = LoggerFactory.getLogger(PartitionStorage.class);
-    private static final String RECORDS = ClusterMetadata.ROOT + "/partitions/";
+
     private static final int WARM_UP_ROUNDS = 10;
     private static final int WARM_UP_MILLIS = 3_000;
 
@@ -66,6 +64,7 @@ public final class PartitionStorage {
     private final SharedBytes pendingBytes;
     private final InstantSource clock;
     private final ClusterReports reports;
+    private final PartitionRecords records;
     private final ReadMemory readMemory;
     private final ConsumerLimit consumerLimit;
     private final Executor background = new PriorityExecutor(Thread::startVirtualThread);
@@ -89,6 +88,7 @@ public final class PartitionStorage {
         this.pendingBytes = pendingBytes;
         this.clock = clock;
         this.reports = new ClusterReports(metadata);
+        this.records = new PartitionRecords(metadata);
         this.readMemory = readMemory;
     }
 
@@ -97,57 +97,23 @@ public final class PartitionStorage {
         return "keptlog-" + spec.ref().toString().replace('/', '-') + "-" + Long.toHexString(spec.incarnation());
     }
 
-    /**
-     * The durable record of a partition, stored as {@code openings} or {@code openings,ledger}.
-     *
-     * @param openings how often the partition was opened for writing
-     * @param newestLedger the newest ledger that is known to have messages, or −1
-     */
-    private record PartitionRecord(long openings, long newestLedger) {
-        private static PartitionRecord parse(byte[] stored) {
-            String[] parts = new String(stored, StandardCharsets.UTF_8).split(",", -1);
-            return new PartitionRecord(Long.parseLong(parts[0]), parts.length > 1 ? Long.parseLong(parts[1]) : -1);
-        }
-
-        private byte[] bytes() {
-            return (openings + (newestLedger < 0 ? "" : "," + newestLedger)).getBytes(StandardCharsets.UTF_8);
-        }
-    }
-
     /** Creates the record, before the catalog names the partition. Does nothing if it exists. */
     public void create(PartitionSpec spec) {
-        metadata.create(RECORDS + name(spec), new PartitionRecord(0, -1).bytes());
+        records.create(spec);
     }
 
     /** Deletes the record of a partition without ledgers. */
     public void discard(PartitionSpec spec) {
-        metadata.delete(RECORDS + name(spec));
+        records.delete(spec);
     }
 
-    private PartitionRecord change(PartitionSpec spec, UnaryOperator<PartitionRecord> next) {
-        return PartitionRecord.parse(
-                metadata.update(RECORDS + name(spec), stored -> next.apply(PartitionRecord.parse(stored))
-                        .bytes()));
+    /** See {@link PartitionRecords#restored}. */
+    void recordRestore(PartitionSpec spec, long epoch, HighWaterMark mark) {
+        records.restored(spec, epoch, mark);
     }
 
-    /** Returns the number of this opening. It is stored already, and larger than all before. */
-    private long countOpening(PartitionSpec spec) {
-        return change(spec, r -> new PartitionRecord(r.openings() + 1, r.newestLedger()))
-                .openings();
-    }
-
-    /** Stores that a ledger has messages, as evidence for the next opening: such a ledger must not be missing. */
-    private void recordLedger(PartitionSpec spec, long ledgerId) {
-        change(spec, r -> new PartitionRecord(r.openings(), Math.max(r.newestLedger(), ledgerId)));
-    }
-
-    /**
-     * Stores that a restore has written the partition's ledgers.
-     *
-     * @param epoch every opening gets a higher one
-     */
-    void recordRestore(PartitionSpec spec, long epoch, long newestLedger) {
-        change(spec, r -> new PartitionRecord(epoch, newestLedger));
+    LossReports losses(PartitionSpec spec) {
+        return new LossReports(spec, reports, clock);
     }
 
     /** Where the partitions ended that a restore has brought into this cluster. */
@@ -162,13 +128,20 @@ public final class PartitionStorage {
     public OwnedLog openLog(PartitionSpec spec, QuorumPolicy policy) {
         String name = name(spec);
         var deadline = Deadline.inMillis(Limits.LEDGER_OPEN_MAX_MILLIS);
-        ClusterMetadata.Value stored = metadata.get(RECORDS + name);
-        if (stored == null) {
+        // The mark is read before the ledgers are, because a later owner may raise it beyond what this one finds.
+        PartitionRecord record = records.find(spec);
+        if (record == null) {
             throw new KeptlogException(
                     ErrorCode.PARTITION_NOT_FOUND, "Partition " + spec.ref() + " does not exist.", "partition_id");
         }
-        PartitionRecord record = PartitionRecord.parse(stored.bytes());
+
         LedgerMetadata newest = newestLedger(spec, record, deadline);
+        if (newest != null
+                && (!newest.isClosed() || newest.getLastEntryId() < 0)
+                && recover(record.newestLedger(), deadline) == 0) {
+            // The bookies have lost all of it, and the library is about to delete it as an empty ledger.
+            records.forgetNewestLedger(spec);
+        }
         EntryReader entries = entryReader(spec);
         if (newest != null && newest.isClosed() && newest.getLastEntryId() >= 0) {
             readEndsAhead(name, entries, new EntryPosition(record.newestLedger(), newest.getLastEntryId()), deadline);
@@ -215,7 +188,7 @@ public final class PartitionStorage {
         try {
             ManagedLedgerImpl ledger = client.managedLedgers().open(name, config, deadline);
             try {
-                return recover(spec, ledger, interceptor, entries, deadline);
+                return recover(spec, policy, record.mark(), ledger, interceptor, entries, deadline);
             } catch (RuntimeException e) {
                 // The library would return this instance to the next caller, however old it is by then.
                 ManagedLedgers.close(ledger, Deadline.inMillis(Limits.LEDGER_READ_MAX_MILLIS));
@@ -227,7 +200,7 @@ public final class PartitionStorage {
                         ErrorCode.PARTITION_DAMAGED,
                         "The list of ledgers of partition " + spec.ref() + " is missing from the metadata store.");
             }
-            return openReadOnly(spec, entries, shortage(spec, policy, e));
+            return openReadOnly(spec, record.mark(), entries, shortage(spec, policy, e));
         } catch (TimeoutException e) {
             throw ClusterErrors.unavailable("Partition " + spec.ref() + " could not be opened", e);
         }
@@ -252,23 +225,41 @@ public final class PartitionStorage {
 
     private LedgerLog recover(
             PartitionSpec spec,
+            QuorumPolicy policy,
+            HighWaterMark mark,
             ManagedLedgerImpl ledger,
             AddInterceptor interceptor,
             EntryReader entries,
             Deadline deadline) {
         // None of these needs the others, and each takes several round trips.
-        CompletableFuture<Long> opening = inBackground(() -> countOpening(spec));
+        CompletableFuture<Long> opening = inBackground(() -> records.countOpening(spec));
         var producers =
                 new ProducerSnapshots(client, metadata, () -> ManagedLedgers.policy(ledger.getConfig()), name(spec));
         CompletableFuture<Optional<ProducerSnapshots.Snapshot>> snapshot =
                 inBackground(() -> Optional.ofNullable(producers.read()));
         TrimCheckpoint trimmed = TrimCheckpoint.read(ledger.getProperties(), spec.incarnation());
-        var reader =
-                new LedgerReader(entries, () -> ManagedLedgers.entries(ledger), trimmed.chain(), readMemory, deadline);
+        LossReports losses = losses(spec);
+        var reader = new LedgerReader(
+                entries,
+                () -> ManagedLedgers.entries(ledger),
+                trimmed.chain(),
+                mark.discarded(),
+                losses::gap,
+                readMemory,
+                deadline);
         try {
+            var check = new LossCheck(reader, trimmed, mark, losses);
+            HighWaterMark saved = mark;
+            if (check.hasNewLoss()) {
+                // The producers and the consumers may have got further than the mark.
+                long end = Math.max(producers.dropIfBeyond(check.firstLostOffset()), consumedEnd(spec, policy));
+                saved = check.skipLoss(end, deadline);
+                records.raise(spec, saved);
+                snapshot = snapshot.thenApplyAsync(dropped -> Optional.ofNullable(producers.read()), background);
+            } else {
+                var unused = check.skipLoss(0, deadline);
+            }
             FrameChain tail = reader.openedAt();
-            Slice.Gap before = beforeFirstMessage(spec, reader, trimmed, deadline);
-            long firstOffset = before.toOffset();
             long epoch = Math.max(result(opening, deadline), tail.epoch() + 1);
             var appender = new LedgerAppender(
                     ledger,
@@ -280,18 +271,19 @@ public final class PartitionStorage {
                     epoch,
                     tail,
                     producerStates(
-                            spec,
+                            losses,
                             producers,
                             result(snapshot, deadline).orElse(null),
                             reader,
-                            firstOffset,
+                            trimmed.firstOffset(),
                             tail.endOffset(),
                             deadline));
             return new LedgerLog(
                     spec,
                     client,
                     bookieMonitor,
-                    id -> recordLedger(spec, id),
+                    saved,
+                    raised -> records.raise(spec, raised),
                     ledger,
                     appender,
                     new LedgerRoller(
@@ -306,46 +298,22 @@ public final class PartitionStorage {
                             metadata.limits().valueMaxBytes()),
                     reader,
                     producers,
-                    firstOffset,
-                    before.reason());
+                    trimmed.firstOffset(),
+                    trimmed.reason());
         } catch (RuntimeException e) {
             reader.close();
             throw e;
         }
     }
 
-    /** The offsets that cannot be read any more, and why. Reports those that the metadata does not know to be deleted. */
-    private Slice.Gap beforeFirstMessage(
-            PartitionSpec spec, LedgerReader reader, TrimCheckpoint trimmed, Deadline deadline) {
-        List<Long> lost = reader.skipLostLedgers(deadline);
-        long firstOffset = Math.max(trimmed.firstOffset(), reader.firstOffset(deadline));
-        if (lost.isEmpty() || firstOffset == trimmed.firstOffset()) {
-            return new Slice.Gap(0, firstOffset, trimmed.reason());
+    /** Opens the consumer offsets, which also reports at once if they have gone back. Returns 0 if their bookies are down. */
+    private long consumedEnd(PartitionSpec spec, QuorumPolicy policy) {
+        try (OffsetLedger offsets = openOffsets(spec, policy)) {
+            return offsets.consumedEnd();
+        } catch (KeptlogException e) {
+            LOG.warn("partition {}: its consumer offsets cannot be compared with its end: {}", spec.ref(), e.reason());
+            return 0;
         }
-        if (reports.list().stream()
-                .noneMatch(r -> r.incarnation() == spec.incarnation()
-                        && r.found() == RecoveryReport.Found.MISSING_SEGMENT
-                        && r.toOffset() == firstOffset)) {
-            reports.add(lostMessages(spec, trimmed.firstOffset(), firstOffset, lost.getLast()));
-        }
-        return new Slice.Gap(0, firstOffset, Slice.Gap.Reason.DAMAGE);
-    }
-
-    private RecoveryReport lostMessages(PartitionSpec spec, long fromOffset, long toOffset, long lastLedger) {
-        return new RecoveryReport(
-                clock.instant(),
-                spec.ref(),
-                spec.incarnation(),
-                RecoveryReport.Found.MISSING_SEGMENT,
-                RecoveryReport.Action.REPORTED,
-                fromOffset,
-                toOffset,
-                -1,
-                -1,
-                true,
-                null,
-                "The bookies no longer have the oldest ledgers of this partition, up to ledger " + lastLedger
-                        + ". If you have restored a backup of ZooKeeper, they may have been deleted after that backup.");
     }
 
     private <T> CompletableFuture<T> inBackground(Supplier<T> work) {
@@ -365,8 +333,8 @@ public final class PartitionStorage {
     }
 
     /** The newest snapshot, and the frames after it. */
-    private ProducerStates producerStates(
-            PartitionSpec spec,
+    private static ProducerStates producerStates(
+            LossReports losses,
             ProducerSnapshots snapshots,
             ProducerSnapshots.@Nullable Snapshot snapshot,
             LedgerReader reader,
@@ -379,7 +347,7 @@ public final class PartitionStorage {
         // Messages are deleted only after a snapshot of their producers, so that one must have been lost.
         boolean forgotten = snapshot.endOffset() < firstOffset;
         if (forgotten) {
-            reports.add(forgottenProducers(spec, firstOffset, endOffset));
+            losses.producers(firstOffset, endOffset);
         }
         var states = new ProducerStates(snapshot.producers());
         reader.replay(
@@ -391,24 +359,6 @@ public final class PartitionStorage {
             snapshots.restored(new ProducerSnapshots.Snapshot(endOffset, states.snapshot()));
         }
         return states;
-    }
-
-    private RecoveryReport forgottenProducers(PartitionSpec spec, long firstOffset, long endOffset) {
-        return new RecoveryReport(
-                clock.instant(),
-                spec.ref(),
-                spec.incarnation(),
-                RecoveryReport.Found.FORGOTTEN_PRODUCERS,
-                RecoveryReport.Action.REBUILT,
-                firstOffset,
-                endOffset,
-                -1,
-                -1,
-                false,
-                null,
-                "The snapshot of idempotent producers does not exist any more. Their state was restored from the remaining messages, from offset "
-                        + firstOffset
-                        + " on. A batch that was stored before that offset is stored again if it is sent again.");
     }
 
     /**
@@ -428,7 +378,7 @@ public final class PartitionStorage {
         throw ClusterErrors.unavailable("Partition " + spec.ref() + " could not be opened", failure);
     }
 
-    private OwnedLog openReadOnly(PartitionSpec spec, EntryReader entryReader, String shortage) {
+    private OwnedLog openReadOnly(PartitionSpec spec, HighWaterMark mark, EntryReader entryReader, String shortage) {
         var deadline = Deadline.inMillis(Limits.LEDGER_OPEN_MAX_MILLIS);
         ManagedLedgerInfo info = client.managedLedgers().info(name(spec), deadline);
         var entries = new TreeMap<Long, Long>();
@@ -441,14 +391,16 @@ public final class PartitionStorage {
             }
         }
         TrimCheckpoint trimmed = TrimCheckpoint.read(info == null ? null : info.properties, spec.incarnation());
-        var reader = new LedgerReader(entryReader, () -> entries, trimmed.chain(), readMemory, deadline);
+        LossReports losses = losses(spec);
+        var reader = new LedgerReader(
+                entryReader, () -> entries, trimmed.chain(), mark.discarded(), losses::gap, readMemory, deadline);
         try {
-            Slice.Gap before = beforeFirstMessage(spec, reader, trimmed, deadline);
+            var unused = new LossCheck(reader, trimmed, mark, losses).skipLoss(0, deadline);
             return new ReadOnlyLog(
                     spec,
                     reader,
-                    before.toOffset(),
-                    before.reason(),
+                    trimmed.firstOffset(),
+                    trimmed.reason(),
                     sizeBytes,
                     shortage + "; the partition is read-only until then.");
         } catch (RuntimeException e) {
@@ -472,6 +424,7 @@ public final class PartitionStorage {
 
     /** Fences the former owner's ledger of consumer offsets, and reads it. */
     public OffsetLedger openOffsets(PartitionSpec spec, QuorumPolicy policy) {
+        PartitionRecord record = records.find(spec);
         return new OffsetLedger(
                 client,
                 metadata,
@@ -480,25 +433,8 @@ public final class PartitionStorage {
                 bookieMonitor,
                 consumerLimit,
                 offsetWrites,
-                ledgerId -> reports.add(lostOffsets(spec, ledgerId)));
-    }
-
-    private RecoveryReport lostOffsets(PartitionSpec spec, long ledgerId) {
-        return new RecoveryReport(
-                clock.instant(),
-                spec.ref(),
-                spec.incarnation(),
-                RecoveryReport.Found.JOURNAL_DAMAGE,
-                RecoveryReport.Action.REPORTED,
-                -1,
-                -1,
-                -1,
-                -1,
-                true,
-                null,
-                "The consumer offsets of this partition are lost, because the bookies have nothing of ledger "
-                        + ledgerId
-                        + ". This can happen after a backup of ZooKeeper was restored. Consumers start again at the first message.");
+                record == null ? EntryPosition.NONE : record.mark().offsets(),
+                losses(spec)::consumerOffsets);
     }
 
     /**

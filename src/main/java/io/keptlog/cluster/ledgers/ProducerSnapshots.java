@@ -125,14 +125,37 @@ final class ProducerSnapshots {
 
     /** Replaces a snapshot whose ledger does not exist by one of the time before the first message. Does nothing if there is a newer one. */
     private void startAgain(Pointer missing) {
-        byte[] nothing = ("0," + NO_LEDGER).getBytes(StandardCharsets.UTF_8);
-        if (metadata.replace(path, nothing, missing.version()).isPresent()) {
+        if (reset(missing)) {
             LOG.warn(
                     "The snapshot of the producers at {} is missing, because ledger {} or one of its blocks of keys does not exist. Their state is taken from the partition's messages"
                             + " instead.",
                     path,
                     missing.ledgerId());
         }
+    }
+
+    private boolean reset(Pointer pointer) {
+        byte[] nothing = ("0," + NO_LEDGER).getBytes(StandardCharsets.UTF_8);
+        return metadata.replace(path, nothing, pointer.version()).isPresent();
+    }
+
+    /**
+     * Drops a snapshot that includes lost messages. Otherwise their retries would be acknowledged as duplicates, and not stored.
+     *
+     * @param lostOffset the first lost message
+     * @return the end offset of the snapshot; 0 if there was none
+     */
+    long dropIfBeyond(long lostOffset) {
+        Pointer pointer = Pointer.read(metadata, path);
+        if (pointer == null) {
+            return 0;
+        }
+        if (pointer.endOffset() > lostOffset && reset(pointer)) {
+            for (long ledgerId : pointer.ledgers()) {
+                var ignored = client.deleteLedger(ledgerId);
+            }
+        }
+        return pointer.endOffset();
     }
 
     /**

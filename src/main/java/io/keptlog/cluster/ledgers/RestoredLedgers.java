@@ -19,6 +19,7 @@ import io.netty.buffer.UnpooledByteBufAllocator;
 import io.netty.buffer.UnpooledHeapByteBuf;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.concurrent.Semaphore;
 import org.apache.bookkeeper.mledger.impl.ManagedLedgerImpl;
 
@@ -85,7 +86,14 @@ public final class RestoredLedgers {
         var entries = new EntryReader(
                 client, spec.incarnation(), readMemory.arriving().share());
         try {
-            return new LedgerReader(entries, () -> ManagedLedgers.entries(ledger), endIfEmpty, readMemory, deadline);
+            return new LedgerReader(
+                    entries,
+                    () -> ManagedLedgers.entries(ledger),
+                    endIfEmpty,
+                    List.of(),
+                    storage.losses(spec)::gap,
+                    readMemory,
+                    deadline);
         } catch (RuntimeException e) {
             entries.close();
             throw e;
@@ -113,7 +121,11 @@ public final class RestoredLedgers {
 
     /** Replaces the partition's consumer offsets, and records its messages as those of a partition that was in use. */
     void finish(
-            PartitionSpec spec, QuorumPolicy policy, ClusterWriter.Positions positions, long epoch, long newestLedger) {
+            PartitionSpec spec,
+            QuorumPolicy policy,
+            ClusterWriter.Positions positions,
+            long epoch,
+            HighWaterMark mark) {
         requireLock();
         var deadline = Deadline.inMillis(Limits.LEDGER_OPEN_MAX_MILLIS);
         Long earlier = OffsetLedger.remove(metadata, PartitionStorage.name(spec));
@@ -131,6 +143,6 @@ public final class RestoredLedgers {
                         "The bookies have not confirmed the consumer offsets of partition " + spec.ref() + ".");
             }
         }
-        storage.recordRestore(spec, epoch, newestLedger);
+        storage.recordRestore(spec, epoch, mark);
     }
 }

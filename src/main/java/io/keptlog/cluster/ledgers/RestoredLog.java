@@ -248,7 +248,11 @@ final class RestoredLog implements ClusterWriter.Log, AddEntryCallback {
                 ManagedLedgers.policy(ledger.getConfig()),
                 positions,
                 epoch,
-                newest == null ? -1 : newest.getKey());
+                newest == null
+                        ? HighWaterMark.NONE
+                        : HighWaterMark.ofMessages(
+                                end.endOffset(),
+                                new StoredFrame.EntryPosition(newest.getKey(), newest.getValue() - 1)));
     }
 
     @Override

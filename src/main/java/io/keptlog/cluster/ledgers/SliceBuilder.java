@@ -57,14 +57,9 @@ final class SliceBuilder {
 
     /** Takes what fits from a frame that holds {@link #nextOffset}, or follows a gap that holds it. */
     void add(StoredFrame frame) {
-        if (frame.baseOffset() > nextOffset()) {
-            // Messages must be consecutive: the next read begins in the gap and reports it.
-            beforeGap = count > 0;
-            if (beforeGap) {
-                return;
-            }
-            lost = new Gap(startOffset, frame.baseOffset(), Gap.Reason.DAMAGE);
-            startOffset = frame.baseOffset();
+        skipTo(frame.baseOffset());
+        if (beforeGap) {
+            return;
         }
         FrameHeader header = frame.header();
         MemorySegment body = header.body(frame.bytes());
@@ -90,6 +85,17 @@ final class SliceBuilder {
                     ErrorCode.PARTITION_DAMAGED,
                     "The frame with " + Offsets.text(header.baseOffset(), header.endOffset()) + " cannot be read: "
                             + e.getMessage() + ".");
+        }
+    }
+
+    /** The messages before this offset are lost. A slice has consecutive messages, so one that has some ends here, and the next read reports the gap. */
+    void skipTo(long offset) {
+        if (offset > nextOffset()) {
+            beforeGap = count > 0;
+            if (!beforeGap) {
+                lost = new Gap(lost == null ? startOffset : lost.fromOffset(), offset, Gap.Reason.DAMAGE);
+                startOffset = offset;
+            }
         }
     }
 

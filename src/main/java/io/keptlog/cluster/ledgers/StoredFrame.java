@@ -21,9 +21,16 @@ public record StoredFrame(MemorySegment bytes, FrameHeader header, EntryPosition
     /** BookKeeper's client limits its network frames to 5 MiB, and they carry more than the entry. */
     static final int FRAME_MAX_BYTES = (5 << 20) - (64 << 10);
 
-    /** Where an entry is. The entry ID is −1 if there is none yet. */
-    public record EntryPosition(long ledgerId, long entryId) {
+    /** Where an entry is. The entry ID is −1 if there is none yet. It is stored as JSON in a {@link HighWaterMark}. */
+    public record EntryPosition(long ledgerId, long entryId) implements Comparable<EntryPosition> {
         static final EntryPosition NONE = new EntryPosition(-1, -1);
+
+        @Override
+        public int compareTo(EntryPosition other) {
+            return ledgerId == other.ledgerId
+                    ? Long.compare(entryId, other.entryId)
+                    : Long.compare(ledgerId, other.ledgerId);
+        }
     }
 
     /**

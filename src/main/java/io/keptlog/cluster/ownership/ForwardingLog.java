@@ -74,10 +74,10 @@ public final class ForwardingLog implements PartitionLog, LedgerSyncTarget {
         return ownership.find(spec) != null;
     }
 
-    /** Only a restore takes acknowledged messages back in a cluster. */
     @Override
     public Slice.@Nullable Gap cutSince(long epoch, long offset) {
-        return restored.cutSince(spec, epoch, offset);
+        Slice.Gap byRestore = restored.cutSince(spec, epoch, offset);
+        return byRestore != null ? byRestore : TruncationCheck.cutSince(this, epoch, offset);
     }
 
     private <T> T ask(Deadline deadline, Function<PartitionLog, T> here, Function<String, T> there) {

@@ -7,13 +7,18 @@ import io.keptlog.cluster.ledgers.OwnedLog;
 import io.keptlog.cluster.ledgers.PartitionStorage;
 import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** A partition that this broker owns: its log and its consumer offsets, which are opened when they are first needed. Thread-safe. */
 public final class OwnedPartition {
+    private static final Logger LOG = LoggerFactory.getLogger(OwnedPartition.class);
+
     private final OwnedLog log;
     private final Supplier<OffsetLedger> openOffsets;
     /** Maintenance may wait for bookies; only one runs at a time. */
@@ -65,6 +70,16 @@ public final class OwnedPartition {
     @Nullable
     OffsetLedger offsetsIfOpen() {
         return offsets;
+    }
+
+    /** See {@link LedgerLog#saveHighWaterMark}. Returns whether it has sent a request; after a failure, the next call tries again. */
+    boolean saveHighWaterMark() {
+        try {
+            return log instanceof LedgerLog writable && writable.saveHighWaterMark(offsets);
+        } catch (KeptlogException e) {
+            LOG.debug("the high-water mark of partition {} was not saved: {}", spec().ref(), e.reason());
+            return true;
+        }
     }
 
     /** Refuses new messages and offsets. Returns whether those in flight were answered in time. */

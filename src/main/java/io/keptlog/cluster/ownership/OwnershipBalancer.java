@@ -52,6 +52,7 @@ public final class OwnershipBalancer implements AutoCloseable {
     private final LedgerClient client;
     private final Executor executor;
     private final Semaphore openings = new Semaphore(OPENINGS_AT_ONCE);
+    private final HighWaterMarkWriter marks;
     private final AtomicBoolean handingOver = new AtomicBoolean();
     private volatile boolean resumed;
     private final CompletableFuture<Void> hasShare = new CompletableFuture<>();
@@ -72,10 +73,12 @@ public final class OwnershipBalancer implements AutoCloseable {
         this.handover = handover;
         this.client = client;
         this.executor = executor;
+        this.marks = new HighWaterMarkWriter(ownership);
     }
 
     public void start() {
         task.start(Duration.ZERO);
+        marks.start();
     }
 
     /** Takes this broker's share of the partitions from the next round on. The result completes when the other brokers can know that. */
@@ -219,6 +222,7 @@ public final class OwnershipBalancer implements AutoCloseable {
 
     @Override
     public void close() {
+        marks.close();
         task.close();
     }
 }

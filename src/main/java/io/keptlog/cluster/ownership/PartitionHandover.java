@@ -99,6 +99,8 @@ public final class PartitionHandover {
         } catch (KeptlogException e) {
             LOG.debug("partition {} was not handed over: {}", partition.spec().ref(), e.reason());
         }
+        // This comes last, so that the partition's writers don't wait for it.
+        boolean unused = partition.saveHighWaterMark();
     }
 
     private void open(Broker next, PartitionSpec spec, Deadline deadline) {

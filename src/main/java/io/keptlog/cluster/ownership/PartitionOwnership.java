@@ -5,6 +5,7 @@ import io.keptlog.cluster.ledgers.LedgerLog;
 import io.keptlog.cluster.ledgers.OffsetLedger;
 import io.keptlog.cluster.ledgers.OwnedLog;
 import io.keptlog.cluster.ledgers.PartitionStorage;
+import io.keptlog.cluster.ledgers.StaleMetadataCheck;
 import io.keptlog.cluster.metadata.ClusterCatalog;
 import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.cluster.support.PriorityExecutor;
@@ -40,6 +41,7 @@ public final class PartitionOwnership {
     private final ClusterCatalog catalog;
     private final Brokers brokers;
     private final PartitionStorage storage;
+    private final StaleMetadataCheck staleMetadata;
     private final Executor executor;
     private final Executor moves;
     private final OwnedPartitions owned = new OwnedPartitions();
@@ -53,10 +55,16 @@ public final class PartitionOwnership {
     private volatile boolean closed;
     private volatile Deadline moveEnds = Deadline.inMillis(0);
 
-    public PartitionOwnership(ClusterCatalog catalog, Brokers brokers, PartitionStorage storage, Executor executor) {
+    public PartitionOwnership(
+            ClusterCatalog catalog,
+            Brokers brokers,
+            PartitionStorage storage,
+            StaleMetadataCheck staleMetadata,
+            Executor executor) {
         this.catalog = catalog;
         this.brokers = brokers;
         this.storage = storage;
+        this.staleMetadata = staleMetadata;
         this.executor = executor;
         this.moves = new PriorityExecutor(executor);
     }
@@ -120,6 +128,7 @@ public final class PartitionOwnership {
                 && !brokers.locks().holdsLock(name)) {
             throw ClusterErrors.notPrimary();
         }
+        staleMetadata.checkNewBookies();
         // Before the request, whose answer may be lost.
         boolean isNewHere = locked.put(name, spec) == null;
         if (!brokers.locks().lock(name)) {

@@ -205,12 +205,18 @@ public final class TopicReader implements AutoCloseable {
             if (watch != null) {
                 watch.beforeRead(id, log.watch(visibility));
             }
-            Gap cut = at.epoch() == Position.NO_EPOCH ? null : log.cutSince(at.epoch(), at.offset());
-            long from = cut == null ? at.offset() : cut.fromOffset();
-            if (cut != null) {
-                gaps.add(new PartitionGap(id, cut));
-            }
+            long from = at.offset();
             Slice slice = log.read(from, eventsLeft, bytesLeft, visibility);
+            // In a cluster, the question for a cut is a call to the owner, so it is only asked in a new epoch.
+            if (at.epoch() != Position.NO_EPOCH && at.epoch() != slice.epoch()) {
+                slice.close();
+                Gap cut = log.cutSince(at.epoch(), from);
+                if (cut != null) {
+                    gaps.add(new PartitionGap(id, cut));
+                    from = cut.fromOffset();
+                }
+                slice = log.read(from, eventsLeft, bytesLeft, visibility);
+            }
             Gap missed = slice.gap();
             if (isTooEarly(slice)) {
                 slice.close();

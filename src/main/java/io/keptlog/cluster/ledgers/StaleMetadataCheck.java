@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ledgers;
+
+import io.keptlog.cluster.ledgers.StoredFrame.EntryPosition;
+import io.keptlog.cluster.metadata.ClusterMetadata;
+import io.keptlog.cluster.support.ClusterErrors;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Limits;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.RecoveryReport;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.RecoveryReports;
+import io.keptlog.storage.frame.FrameHeader;
+import java.lang.foreign.MemorySegment;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import org.apache.bookkeeper.client.BKException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Finds out whether ZooKeeper is older than the bookies, as after its restore from a backup: the bookies then have ledgers whose IDs ZooKeeper has not given out
+ * yet. The last frame of each such ledger raises its partition's {@link HighWaterMark}, so the next owner reports the lost messages. Then these IDs are
+ * skipped, because a new ledger would inherit the old one's entries. Thread-safe; several brokers may do this at once.
+ */
+public final class StaleMetadataCheck {
+    private static final Logger LOG = LoggerFactory.getLogger(StaleMetadataCheck.class);
+
+    /** Bookies don't know empty ledgers. So the search ends only after this many unknown IDs in a row, and some more for each partition. */
+    private static final int UNKNOWN_IDS = 200;
+
+    private static final int UNKNOWN_IDS_PER_PARTITION = 3;
+    private static final int IDS_AT_ONCE = 200;
+
+    private final LedgerClient client;
+    private final BookieCopies copies;
+    private final PartitionRecords records;
+    private final Catalog catalog;
+    private final RecoveryReports reports;
+    private final InstantSource clock;
+    private final Set<String> checked = ConcurrentHashMap.newKeySet();
+
+    public StaleMetadataCheck(
+            LedgerClient client,
+            ClusterMetadata metadata,
+            Catalog catalog,
+            RecoveryReports reports,
+            InstantSource clock) {
+        this.client = client;
+        this.copies = new BookieCopies(client);
+        this.records = new PartitionRecords(metadata);
+        this.catalog = catalog;
+        this.reports = reports;
+        this.clock = clock;
+    }
+
+    /** Asks each bookie once in the life of this broker. Call it before a ledger is created. After an exception, call it again. */
+    public void checkNewBookies() {
+        Set<String> live = client.bookies().live(deadline());
+        if (!checked.containsAll(live)) {
+            synchronized (this) {
+                Set<String> unchecked = new HashSet<>(live);
+                unchecked.removeAll(checked);
+                if (!unchecked.isEmpty()) {
+                    check(unchecked);
+                    checked.addAll(unchecked);
+                }
+            }
+        }
+    }
+
+    private static Deadline deadline() {
+        return Deadline.inMillis(Limits.LEDGER_OPEN_MAX_MILLIS);
+    }
+
+    private void check(Set<String> bookies) {
+        Map<Long, PartitionSpec> partitions = new HashMap<>();
+        catalog.state().streams().values().stream()
+                .flatMap(stream -> stream.topics().values().stream())
+                .flatMap(topic -> topic.storedSpecs().stream())
+                .forEach(spec -> partitions.put(spec.incarnation(), spec));
+        long window = UNKNOWN_IDS + (long) UNKNOWN_IDS_PER_PARTITION * partitions.size();
+        long first = takeIds(1);
+        NavigableMap<Long, Optional<FrameHeader>> found = search(bookies, first, window);
+        if (found.isEmpty()) {
+            return;
+        }
+        // Other brokers have created ledgers in the meantime.
+        long next = takeIds(1);
+        found.subMap(first, false, next, false).clear();
+        if (found.isEmpty()) {
+            return;
+        }
+        raiseMarks(found.values().stream().flatMap(Optional::stream).toList(), partitions);
+        report();
+        for (long last = found.lastKey(); next <= last; ) {
+            next = takeIds((int) Math.min(IDS_AT_ONCE, last + 1 - next));
+        }
+    }
+
+    /** Returns the highest. */
+    private long takeIds(int count) {
+        var ids = new ArrayList<CompletableFuture<Long>>();
+        for (int i = 0; i < count; i++) {
+            ids.add(client.newLedgerId());
+        }
+        Deadline deadline = deadline();
+        return ids.stream()
+                .mapToLong(id -> ClusterErrors.await(id, deadline, "ZooKeeper gives out no ID for a ledger"))
+                .max()
+                .orElseThrow();
+    }
+
+    /** The ledgers from this ID on that a bookie has, each with the header of its last frame if it has messages. A bookie that fails is not asked again. */
+    private NavigableMap<Long, Optional<FrameHeader>> search(Set<String> bookies, long first, long window) {
+        var found = new ConcurrentSkipListMap<Long, Optional<FrameHeader>>();
+        Set<String> answering = ConcurrentHashMap.newKeySet();
+        answering.addAll(bookies);
+        for (long from = first; from < (found.isEmpty() ? first : found.lastKey()) + window; from += IDS_AT_ONCE) {
+            var reads = new ArrayList<CompletableFuture<?>>();
+            for (long id = from; id < from + IDS_AT_ONCE; id++) {
+                long ledgerId = id;
+                for (String bookie : answering) {
+                    reads.add(copies.readLast(bookie, ledgerId).handle((entry, failure) -> {
+                        if (entry != null || failure instanceof BKException.BKDigestMatchException) {
+                            found.merge(ledgerId, header(entry), StaleMetadataCheck::later);
+                        } else if (!LedgerClient.isAbsentFromBookies(failure) && answering.remove(bookie)) {
+                            LOG.info("Bookie {} cannot be compared with ZooKeeper: {}", bookie, failure.toString());
+                        }
+                        return true;
+                    }));
+                }
+            }
+            ClusterErrors.await(
+                    CompletableFuture.allOf(reads.toArray(CompletableFuture[]::new)),
+                    deadline(),
+                    "The bookies cannot be compared with ZooKeeper");
+        }
+        return new TreeMap<>(found);
+    }
+
+    /** Empty for the ledgers of consumer offsets, of producers and of other applications. */
+    private static Optional<FrameHeader> header(BookieCopies.@Nullable Entry entry) {
+        if (entry == null || entry.bytes().length < FrameHeader.HEADER_BYTES) {
+            return Optional.empty();
+        }
+        MemorySegment bytes = MemorySegment.ofArray(entry.bytes());
+        return Optional.ofNullable(FrameHeader.read(
+                bytes,
+                0,
+                bytes.get(FrameHeader.U64, FrameHeader.BASE_OFFSET),
+                bytes.get(FrameHeader.U64, FrameHeader.INCARNATION)));
+    }
+
+    private static Optional<FrameHeader> later(Optional<FrameHeader> a, Optional<FrameHeader> b) {
+        return a.isEmpty() || (b.isPresent() && b.get().endOffset() > a.get().endOffset()) ? b : a;
+    }
+
+    /** @param frames in the order of their ledgers */
+    private void raiseMarks(List<FrameHeader> frames, Map<Long, PartitionSpec> partitions) {
+        Map<Long, FrameHeader> newest = new HashMap<>();
+        frames.forEach(frame -> newest.put(frame.incarnation(), frame));
+        newest.forEach((incarnation, frame) -> {
+            PartitionSpec spec = partitions.get(incarnation);
+            if (spec != null && records.find(spec) != null) {
+                records.raiseEpoch(spec, frame.epoch());
+                records.raise(spec, HighWaterMark.ofMessages(frame.endOffset(), EntryPosition.NONE));
+            }
+        });
+    }
+
+    private void report() {
+        String detail =
+                "ZooKeeper is older than the bookies, as after its restore from a backup. Later changes to streams, topics, users and"
+                        + " consumer offsets are lost, and so are the messages in later ledgers. Partitions that still exist have reports of their own."
+                        + " Retention deletes nothing until this report is resolved.";
+        LOG.error(detail);
+        reports.add(new RecoveryReport(
+                clock.instant(),
+                null,
+                0,
+                RecoveryReport.Found.JOURNAL_DAMAGE,
+                RecoveryReport.Action.REPORTED,
+                -1,
+                -1,
+                -1,
+                -1,
+                true,
+                null,
+                detail));
+    }
+}

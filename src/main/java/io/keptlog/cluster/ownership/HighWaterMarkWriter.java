@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ownership;
+
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.PeriodicTask;
+import java.time.Duration;
+import java.util.concurrent.CountDownLatch;
+
+/**
+ * Copies the high-water marks of this broker's partitions to the metadata store, on a thread of its own. It writes only those that have moved, and at most 100
+ * a second. So a mark lags by one second, plus 10 ms for each partition that is being written.
+ */
+final class HighWaterMarkWriter implements AutoCloseable {
+    private static final Duration ROUND_PAUSE = Duration.ofSeconds(1);
+    private static final Duration WRITE_EVERY = Duration.ofMillis(10);
+
+    private final PartitionOwnership ownership;
+    private final CountDownLatch stopped = new CountDownLatch(1);
+    private final PeriodicTask task = new PeriodicTask("high-water-marks", ROUND_PAUSE, this::round);
+
+    HighWaterMarkWriter(PartitionOwnership ownership) {
+        this.ownership = ownership;
+    }
+
+    void start() {
+        task.start(ROUND_PAUSE);
+    }
+
+    private void round() {
+        for (OwnedPartition partition : ownership.open()) {
+            var nextWrite = Deadline.in(WRITE_EVERY);
+            if (partition.saveHighWaterMark() && nextWrite.await(stopped)) {
+                return;
+            }
+        }
+    }
+
+    @Override
+    public void close() {
+        stopped.countDown();
+        boolean unused = task.end(Duration.ZERO);
+    }
+}
