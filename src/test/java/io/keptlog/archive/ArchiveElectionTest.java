@@ -208,7 +208,7 @@ class ArchiveElectionTest {
         BrokerArchive two = running(start(second, archive, 7));
         String before = archivingBroker(cluster);
 
-        answers.put("askArchiver", KeptlogException.retryable(ErrorCode.NOT_PRIMARY, "The clocks differ.", 1));
+        answers.put("callLeader", KeptlogException.retryable(ErrorCode.NOT_PRIMARY, "The clocks differ.", 1));
         Await.until("another broker archives", PATIENCE, () -> !archivingBroker(cluster)
                 .equals(before));
 

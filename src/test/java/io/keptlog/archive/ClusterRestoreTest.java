@@ -502,7 +502,7 @@ class ClusterRestoreTest {
     void onlyTheSameRequestGetsTheReportOfARestoreThatWasKilledAtItsVeryEnd() throws IOException {
         var killedAtTheEnd = (ClusterWriter) Proxy.newProxyInstance(
                 getClass().getClassLoader(), new Class<?>[] {ClusterWriter.class}, (self, method, arguments) -> {
-                    if (method.getName().equals("dropNotes")) {
+                    if (method.getName().equals("dropCheckpoints")) {
                         throw new Killed();
                     }
                     return method.invoke(writer, arguments);
