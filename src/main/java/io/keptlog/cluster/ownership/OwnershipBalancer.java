@@ -159,7 +159,7 @@ public final class OwnershipBalancer implements AutoCloseable {
         var others = new ArrayList<OwnedPartition>();
         for (var stream : state.streams().values()) {
             for (var topic : stream.topics().values()) {
-                for (PartitionSpec spec : topic.specs()) {
+                for (PartitionSpec spec : topic.storedSpecs()) {
                     boolean share =
                             brokers.preferredOwner(PartitionStorage.name(spec)).equals(brokers.self());
                     OwnedPartition owned = ownership.find(spec);
