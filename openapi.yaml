@@ -45,11 +45,131 @@ tags:
   name: Users
 - description: Applications use them instead of a password.
   name: Personal access tokens
+- description: SQS clients sign their requests with them.
+  name: Access keys
 - description: Statistics and diagnostics of the server.
   name: System
 - description: Available only in a cluster.
   name: Cluster
 paths:
+  /access-keys:
+    get:
+      description: Expired keys are listed until they are deleted.
+      operationId: listAccessKeys
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  $ref: "#/components/schemas/AccessKeyInfo"
+          description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+      summary: List your own access keys
+      tags:
+      - Access keys
+    post:
+      description: "Needs any permission in the stream. SQS clients sign their requests\
+        \ with the key, which has your permissions in that stream alone. The secret\
+        \ is shown only in this reply. A key that is created with a personal access\
+        \ token expires with that token."
+      operationId: createAccessKey
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/CreateAccessKey"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/AccessKeyInfo"
+          description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Error"
+          description: "stream_id_not_found: there is no such stream."
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "409":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Error"
+          description: "access_key_name_already_exists: you have a key with this name."
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Create an access key
+      tags:
+      - Access keys
+  /access-keys/{name}:
+    delete:
+      description: The key stops working at once.
+      operationId: deleteAccessKey
+      parameters:
+      - example: web
+        in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      responses:
+        "204":
+          description: No Content
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Delete an access key
+      tags:
+      - Access keys
   /admin/v2/namespaces/{tenant}/{namespace}/persistence:
     get:
       description: Needs read_stream. The tenant is public; the namespace is the stream.
@@ -5675,8 +5795,9 @@ components:
         type: integer
         format: int64
     Keptlog-Ack:
-      description: "With the parameter `ack`: the members of its receipt, as `name=value`.\
-        \ An error has it too if the acknowledgement has succeeded."
+      description: "With the parameter `ack`, and with an SQS delete: the members\
+        \ of its receipt, as `name=value`. An error has it too if the acknowledgement\
+        \ has succeeded."
       schema:
         type: string
     Keptlog-Claim-Id:
@@ -5775,6 +5896,11 @@ components:
       schema:
         type: integer
         format: int32
+    Keptlog-Receipt:
+      description: "With an SQS send: where its messages are and what they have survived,\
+        \ as `name=value`. There is one for each partition."
+      schema:
+        type: string
     Keptlog-Stored-Compression:
       description: "The topic's compression, if it has one and the request was in\
         \ the binary form. Compressing requests is then worthwhile."
@@ -5810,6 +5936,15 @@ components:
       description: "Identifies the request in the server's logs. If the client sent\
         \ this header with at most 64 letters, digits and `-_.:`, every reply returns\
         \ it. Otherwise the server generates an id for errors and audited requests."
+      schema:
+        type: string
+    x-amzn-RequestId:
+      description: "With every SQS reply: the value of `X-Request-Id`, where AWS clients\
+        \ look for it."
+      schema:
+        type: string
+    x-amzn-query-error:
+      description: "With an SQS error: its code, followed by `;Sender`."
       schema:
         type: string
   responses:
@@ -5963,6 +6098,33 @@ components:
         X-Request-Id:
           $ref: "#/components/headers/X-Request-Id"
   schemas:
+    AccessKeyInfo:
+      type: object
+      properties:
+        access_key_id:
+          type: string
+        account_id:
+          type: string
+          description: The stream's id as 12 digits. It is part of every queue's URL.
+        created_at:
+          type: integer
+          format: int64
+          description: Microseconds since the epoch.
+        expiry_at:
+          type:
+          - integer
+          - "null"
+          format: int64
+          description: Microseconds since the epoch; absent if the key never expires.
+        name:
+          type: string
+        secret_access_key:
+          type:
+          - string
+          - "null"
+          description: Only when the key is created.
+        stream:
+          type: string
     AccessToken:
       type: object
       properties:
@@ -6617,6 +6779,20 @@ components:
           type: integer
           format: int32
           description: "The bookie does not answer, or cannot tell."
+    CreateAccessKey:
+      type: object
+      properties:
+        name:
+          type: string
+          description: 1 to 64 bytes.
+          example: web
+        stream:
+          type: string
+          description: The name or the id of the stream.
+          example: orders
+      required:
+      - name
+      - stream
     CreateGroup:
       type: object
       properties:

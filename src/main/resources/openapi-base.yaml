@@ -34,6 +34,7 @@ tags:
   - {name: Login, description: Start and end sessions. Put your own credentials into these examples.}
   - {name: Users, description: Manage users and their permissions.}
   - {name: Personal access tokens, description: Applications use them instead of a password.}
+  - {name: Access keys, description: SQS clients sign their requests with them.}
   - {name: System, description: Statistics and diagnostics of the server.}
   - {name: Cluster, description: Available only in a cluster.}
 paths:

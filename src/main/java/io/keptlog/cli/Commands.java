@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cli;
 
+import io.keptlog.cli.admin.AccessKeyCommand;
 import io.keptlog.cli.admin.ExplainCommand;
 import io.keptlog.cli.admin.GroupCommand;
 import io.keptlog.cli.admin.HealthCommand;
@@ -90,6 +91,7 @@ public final class Commands {
         COMMANDS.put("explain", ExplainCommand.class);
         COMMANDS.put("user", UserCommand.class);
         COMMANDS.put("token", TokenCommand.class);
+        COMMANDS.put("access-key", AccessKeyCommand.class);
         COMMANDS.put("recovery", RecoveryCommand.class);
         COMMANDS.put("profile", ProfileCommand.class);
         COMMANDS.put("completion", CompletionCommand.class);

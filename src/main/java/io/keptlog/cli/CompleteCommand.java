@@ -111,6 +111,7 @@ final class CompleteCommand implements Callable<Integer> {
                 case "INBOX" -> namesInTopic(parameters, "inboxes");
                 case "USER" -> names("/users", "username");
                 case "TOKEN" -> names("/personal-access-tokens", "name");
+                case "ACCESS_KEY" -> names("/access-keys", "name");
                 case "PROFILE" -> Profiles.load(System.getenv()).all().keySet().stream();
                 default -> listed(parameter.completionCandidates());
             };

@@ -24,7 +24,8 @@ import org.springframework.context.annotation.Import;
     EventReadService.class,
     EventWriter.class,
     RecordsWriter.class,
-    InboxesConfiguration.class
+    InboxesConfiguration.class,
+    SqsConfiguration.class
 })
 class EventsConfiguration {
     @Bean

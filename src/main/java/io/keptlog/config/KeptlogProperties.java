@@ -56,6 +56,7 @@ import org.springframework.util.unit.DataSize;
  * @param live Event streams, waiting polls and waiting claims
  * @param scrub The background check of old segments
  * @param archive The archive
+ * @param sqs SQS
  * @param cluster A cluster
  */
 @ConfigurationProperties("keptlog")
@@ -81,6 +82,7 @@ public record KeptlogProperties(
         @DefaultValue Live live,
         @DefaultValue Scrubbing scrub,
         @DefaultValue Archiving archive,
+        @DefaultValue Sqs sqs,
         @DefaultValue Cluster cluster) {
     /** Default for the whole server: half of its connections, so that producers find a free one. */
     static final int LIVE_READERS_DEFAULT = 4_096;
@@ -238,6 +240,30 @@ public record KeptlogProperties(
             @DefaultValue("8MB") DataSize auditRate,
             @DefaultValue("2") int minRacksPerWriteQuorum,
             @DefaultValue("false") boolean enforceMinRacks) {}
+
+    /**
+     * Access keys for SQS clients.
+     *
+     * @param masterSecret A random text of at least 32 characters, the same on all brokers. It goes into the secrets of new access keys and is
+     *     never stored, so that nobody can compute them from the data directory or the archive. Those keys stop working without it.
+     */
+    public record Sqs(@Nullable String masterSecret) {
+        private static final int MASTER_SECRET_MIN_CHARS = 32;
+
+        public Sqs {
+            if (masterSecret != null && masterSecret.length() < MASTER_SECRET_MIN_CHARS) {
+                throw refused(
+                        "sqs.master-secret",
+                        "must have at least " + MASTER_SECRET_MIN_CHARS
+                                + " characters; 'openssl rand -hex 32' makes one");
+            }
+        }
+
+        @Override
+        public String toString() {
+            return "Sqs[]";
+        }
+    }
 
     private static final long REQUEST_BODY_MIN_BYTES = 1024;
 

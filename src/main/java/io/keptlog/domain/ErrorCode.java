@@ -210,6 +210,8 @@ public enum ErrorCode {
     IDEMPOTENCY_KEY_REUSED(422),
     /** Another inbox of the topic has this name. Delete it to get a new URL. */
     INBOX_NAME_ALREADY_EXISTS(409),
+    /** The user already has an access key with this name. */
+    ACCESS_KEY_NAME_ALREADY_EXISTS(409),
     /** Not every broker of the cluster knows the call or the stored format that the request needs. Nothing was changed. */
     UPGRADE_IN_PROGRESS(503),
     /** A write or its fsync failed, so the change may be stored or lost. Check the disk, and restart the server. */

@@ -75,6 +75,8 @@ class OpenApiConfiguration {
             "listPersonalAccessTokens",
             "createPersonalAccessToken",
             "deletePersonalAccessToken",
+            "listAccessKeys",
+            "deleteAccessKey",
             "getClusterMetadata",
             "getMetrics",
             "listOptions",

@@ -344,6 +344,7 @@ public final class Restore {
         missing.addAll(built.missing());
         List<String> warnings = RestoreReport.warnings(target.kind().noun, request.takeOver(), chosen.plan.safeFence());
         warnings.addAll(built.warnings());
+        warnings.addAll(RestoreReport.aboutAccessKeys(catalog));
         target.complete(
                 catalog,
                 new RestoreReport(

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.archive.restore;
 
+import io.keptlog.domain.catalog.CatalogState;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,7 +34,7 @@ public record RestoreReport(
     static List<String> warnings(String noun, boolean tookOver, boolean safeFence) {
         List<String> warnings = new ArrayList<>(
                 List.of(
-                        "Users and tokens that were deleted after this moment are back, and so are earlier passwords and permissions. Everybody has to log in again, and read links must be made again.",
+                        "Users, tokens and access keys that were deleted after this moment are back, and so are earlier passwords and permissions. Everybody has to log in again, and read links must be made again.",
                         "Idempotent producers that went on after this moment get sequence_gap.",
                         "New messages get offsets that the lost server may have used. If you use offsets as fencing tokens, compare the epoch too.",
                         "Consumers and workers get again what they finished after this moment.",
@@ -46,5 +47,15 @@ public record RestoreReport(
             warnings.add("The store does not keep conditional writes, so make sure that the old server is stopped.");
         }
         return warnings;
+    }
+
+    static List<String> aboutAccessKeys(CatalogState catalog) {
+        boolean needMasterSecret = catalog.users().values().stream()
+                .flatMap(user -> user.accessKeys().values().stream())
+                .anyMatch(key -> key.masterSecretCheck() != null);
+        return needMasterSecret
+                ? List.of(
+                        "Some access keys were made with a master secret, which no archive contains. They fail unless the server starts with the same keptlog.sqs.master-secret.")
+                : List.of();
     }
 }

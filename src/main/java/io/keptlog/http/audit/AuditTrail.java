@@ -12,6 +12,7 @@ import io.keptlog.http.groups.JobController;
 import io.keptlog.http.inboxes.InboxController.CreateInbox;
 import io.keptlog.http.inboxes.ReadLinkController;
 import io.keptlog.http.read.OffsetController;
+import io.keptlog.http.users.AccessKeyController.CreateAccessKey;
 import io.keptlog.http.users.LoginController;
 import io.keptlog.http.users.LoginController.LoginRequest;
 import io.keptlog.http.users.TokenController.CreateTokenRequest;
@@ -82,6 +83,7 @@ class AuditTrail extends RequestBodyAdviceAdapter implements HandlerInterceptor 
             case CreateUserRequest user -> user.username();
             case UpdateUserRequest user -> user.username();
             case CreateTokenRequest token -> token.name();
+            case CreateAccessKey key -> key.name();
             case LoginRequest login -> login.username();
             default -> null;
         };

@@ -102,7 +102,7 @@ public enum ReplyHeader {
             "Keptlog-Ack",
             Type.TEXT,
             "claimMessages 20.",
-            "With the parameter `ack`: the members of its receipt, as `name=value`. An error has it too if the acknowledgement"
+            "With the parameter `ack`, and with an SQS delete: the members of its receipt, as `name=value`. An error has it too if the acknowledgement"
                     + " has succeeded."),
     ORDER(
             "Keptlog-Order",
@@ -138,7 +138,20 @@ public enum ReplyHeader {
             "Keptlog-Content-Type-Base64",
             Type.TEXT,
             Replies.CLAIM,
-            "Replaces `Keptlog-Content-Type` if the content type is not plain text.");
+            "Replaces `Keptlog-Content-Type` if the content type is not plain text."),
+
+    // SQS
+    RECEIPT(
+            "Keptlog-Receipt",
+            Type.TEXT,
+            Replies.NONE,
+            "With an SQS send: where its messages are and what they have survived, as `name=value`. There is one for each partition."),
+    SQS_ERROR("x-amzn-query-error", Type.TEXT, Replies.NONE, "With an SQS error: its code, followed by `;Sender`."),
+    SQS_REQUEST_ID(
+            "x-amzn-RequestId",
+            Type.TEXT,
+            Replies.NONE,
+            "With every SQS reply: the value of `X-Request-Id`, where AWS clients look for it.");
 
     /** The type of a header's value. */
     public enum Type {

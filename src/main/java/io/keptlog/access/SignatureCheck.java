@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.access;
+
+import io.keptlog.service.sqs.SqsError;
+import io.keptlog.service.sqs.SqsException;
+import io.keptlog.service.users.AccessKeyService;
+import io.keptlog.service.users.AccessKeyService.AccessKey;
+import io.keptlog.service.users.UserService;
+import java.time.InstantSource;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Authenticates requests that are signed with an access key. A failure counts as a failed login of its address, but a right signature never
+ * meets the login throttle, so that wrong ones cannot lock it out. Thread-safe.
+ */
+public final class SignatureCheck {
+    private final AccessKeyService keys;
+    private final UserService users;
+    private final Authenticator authenticator;
+    private final PasswordCheck logins;
+    private final InstantSource clock;
+
+    public SignatureCheck(
+            AccessKeyService keys,
+            UserService users,
+            Authenticator authenticator,
+            PasswordCheck logins,
+            InstantSource clock) {
+        this.keys = keys;
+        this.users = users;
+        this.authenticator = authenticator;
+        this.logins = logins;
+        this.clock = clock;
+    }
+
+    /** Who a request says it is from. */
+    public record Signer(SignatureV4 signature, AccessKey key) {
+        public Caller caller() {
+            return Caller.of(key.user(), null);
+        }
+    }
+
+    /**
+     * Finds the key, which needs no body. The request is not authenticated until {@link #verify} has returned.
+     *
+     * @throws KeptlogException an SqsException, TOO_MANY_LOGIN_ATTEMPTS, CATALOG_FENCED, QUORUM_UNAVAILABLE
+     */
+    public Signer identify(@Nullable String authorization, String address) {
+        try {
+            SignatureV4 signature = SignatureV4.parse(authorization);
+            return new Signer(signature, activeKey(signature.keyId()));
+        } catch (SqsException e) {
+            throw e.error() == SqsError.MISSING_AUTHENTICATION_TOKEN ? e : counted(e, address);
+        }
+    }
+
+    /** @throws KeptlogException an SqsException, TOO_MANY_LOGIN_ATTEMPTS */
+    public void verify(Signer signer, SignatureV4.SignedRequest request, String address) {
+        String secret = keys.secret(signer.key().entry());
+        try {
+            if (secret == null) {
+                throw new SqsException(
+                        SqsError.SIGNATURE_DOES_NOT_MATCH,
+                        "This key was made with a master secret that the server does not have. Start the server with the same "
+                                + AccessKeyService.MASTER_SECRET_SETTING + ", or create a new key.");
+            }
+            signer.signature().verify(request, secret, clock.instant());
+        } catch (SqsException e) {
+            throw counted(e, address);
+        }
+    }
+
+    /** For a request that has waited: throws if its key has ended meanwhile. */
+    public void recheck(Signer signer) {
+        var unused = activeKey(signer.signature().keyId());
+    }
+
+    /** As {@link #recheck}, but by the newest users and keys of the cluster; see {@link Authenticator#authenticateForChange}. */
+    public void recheckForChange(Signer signer) {
+        users.catchUp();
+        recheck(signer);
+    }
+
+    private AccessKey activeKey(String id) {
+        authenticator.requireCompleteCatalog();
+        AccessKey key = keys.find(id);
+        if (key == null) {
+            throw new SqsException(
+                    SqsError.INVALID_CLIENT_TOKEN_ID,
+                    "This access key does not exist or has expired. Create one with 'keptlog access-key create'.");
+        }
+        if (!key.user().active()) {
+            throw new SqsException(
+                    SqsError.INVALID_CLIENT_TOKEN_ID, "The user that this access key belongs to is not active.");
+        }
+        return key;
+    }
+
+    private SqsException counted(SqsException failure, String address) {
+        logins.wrongSecret("(access key)", address);
+        return failure;
+    }
+}

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.sqs;
+
+import io.keptlog.access.AccessControl;
+import io.keptlog.access.SignatureCheck;
+import io.keptlog.service.catalog.CatalogService;
+import io.keptlog.service.groups.Queue;
+import io.keptlog.service.sqs.QueueAdmin;
+import io.keptlog.service.sqs.SqsError;
+import io.keptlog.service.sqs.SqsException;
+import java.util.List;
+import org.springframework.stereotype.Component;
+
+/** Finds the queue that a request names, and checks the caller's permission for it. A caller without it does not learn whether the queue exists. */
+@Component
+class QueueAccess {
+    private final QueueAdmin queues;
+    private final AccessControl access;
+    private final SignatureCheck signatures;
+
+    QueueAccess(QueueAdmin queues, AccessControl access, SignatureCheck signatures) {
+        this.queues = queues;
+        this.access = access;
+        this.signatures = signatures;
+    }
+
+    Queue queue(SqsCall call) {
+        String name = call.queueName();
+        Queue queue = queues.find(call.account(), name);
+        require(call, queue == null ? CatalogService.ABSENT : queue.topic().id());
+        if (queue == null) {
+            throw new SqsException(
+                    SqsError.QUEUE_DOES_NOT_EXIST, "The queue " + SqsException.quoted(name) + " does not exist.");
+        }
+        return queue;
+    }
+
+    /** For a request that has waited. Meanwhile its key may have been deleted, or a permission withdrawn. */
+    void again(SqsCall call, Queue queue) {
+        signatures.recheck(call.signer());
+        require(call, queue.topic().id());
+    }
+
+    void requireMayCreate(SqsCall call) {
+        access.createTopic(call.account().streamId());
+    }
+
+    /** Those that the caller may describe. */
+    List<Queue> visible(SqsCall call, List<Queue> all) {
+        int streamId = call.account().streamId();
+        access.useStream(streamId);
+        return all.stream()
+                .filter(queue -> access.maySendOrPoll(streamId, queue.topic().id()))
+                .toList();
+    }
+
+    private void require(SqsCall call, int topicId) {
+        int streamId = call.account().streamId();
+        switch (call.action().kind()) {
+            case SEND -> access.sendMessages(streamId, topicId);
+            case POLL -> access.pollMessages(streamId, topicId);
+            case DESCRIBE -> access.sendOrPoll(streamId, topicId);
+            case MANAGE, UNSUPPORTED -> access.manageTopic(streamId, topicId);
+        }
+    }
+}

@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.sqs;
+
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.ServiceObserver;
+import io.keptlog.http.edge.ClosedByClient;
+import io.keptlog.http.edge.MessageBody;
+import io.keptlog.http.edge.RequestBudget;
+import io.keptlog.http.groups.ReceiptReply;
+import io.keptlog.http.headers.ReplyHeader;
+import io.keptlog.service.groups.Queue;
+import io.keptlog.service.groups.QueueService;
+import io.keptlog.service.groups.QueueService.ReceiveRequest;
+import io.keptlog.service.groups.QueueService.Received;
+import io.keptlog.service.groups.QueueService.Results;
+import io.keptlog.service.groups.QueueService.VisibilityChange;
+import io.keptlog.service.sqs.QueueAdmin;
+import io.keptlog.service.sqs.QueueAttribute;
+import io.keptlog.service.sqs.SqsException;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.stereotype.Component;
+
+/** ReceiveMessage, and the actions that take the handles of received messages. */
+@Component
+class ReceiveActions {
+    private static final Logger LOG = LoggerFactory.getLogger(ReceiveActions.class);
+    private static final String HANDLE = "ReceiptHandle";
+    private static final String VISIBILITY = "VisibilityTimeout";
+
+    private final QueueService queues;
+    private final QueueAdmin admin;
+    private final QueueAccess access;
+    private final RequestBudget budget;
+    private final ServiceObserver observer;
+    private final InstantSource clock;
+
+    ReceiveActions(
+            QueueService queues,
+            QueueAdmin admin,
+            QueueAccess access,
+            RequestBudget budget,
+            ServiceObserver observer,
+            InstantSource clock) {
+        this.queues = queues;
+        this.admin = admin;
+        this.access = access;
+        this.budget = budget;
+        this.observer = observer;
+        this.clock = clock;
+    }
+
+    /** The client has closed its side of the connection during the wait. */
+    private static final class Gone extends RuntimeException {
+        Gone() {
+            super(null, null, false, false);
+        }
+    }
+
+    void receive(SqsCall call) throws IOException {
+        Queue queue = access.queue(call);
+        var writer = new MessageWriter(call, queue, admin, clock);
+        Received received = await(call, queue);
+        if (received == null || received.isEmpty()) {
+            call.reply(Map.of());
+            return;
+        }
+        boolean written = false;
+        try {
+            writer.write(received);
+            written = true;
+            observer.claimed(received.handles().size());
+        } finally {
+            if (!written) {
+                giveBack(call, queue, received);
+            }
+        }
+    }
+
+    private @Nullable Received await(SqsCall call, Queue queue) {
+        Parameters given = call.parameters();
+        Integer wait = given.number("WaitTimeSeconds", 0, QueueAttribute.WAIT_MAX_SECONDS);
+        int userId = call.account().userId();
+        var request = new ReceiveRequest(
+                userId,
+                Objects.requireNonNullElse(given.number("MaxNumberOfMessages", 1, QueueService.MESSAGES_MAX), 1),
+                Duration.ofSeconds(
+                        wait != null
+                                ? wait
+                                : Integer.parseInt(QueueAttribute.RECEIVE_MESSAGE_WAIT_TIME_SECONDS.stored(queue))),
+                visibilityMillis(given));
+        MessageBody.of(call.request()).releaseIfSmall();
+        try {
+            return queues.receive(queue, request, sleep -> {
+                budget.whileWaiting(userId, sleep);
+                access.again(call, queue);
+                if (ClosedByClient.test(call.request())) {
+                    throw new Gone();
+                }
+            });
+        } catch (Gone e) {
+            return null;
+        }
+    }
+
+    private static @Nullable Long visibilityMillis(Parameters given) {
+        Integer seconds = given.number(VISIBILITY, 0, QueueAttribute.VISIBILITY_MAX_SECONDS);
+        return seconds == null ? null : Long.valueOf(TimeUnit.SECONDS.toMillis(seconds));
+    }
+
+    private void giveBack(SqsCall call, Queue queue, Received received) {
+        List<VisibilityChange> atOnce = received.handles().stream()
+                .map(handle -> new VisibilityChange(handle, 0))
+                .toList();
+        try {
+            var unused = queues.changeVisibility(queue, call.account().userId(), atOnce);
+        } catch (KeptlogException e) {
+            LOG.info(
+                    "Messages that did not reach their receiver wait for their visibility timeout: queue={}: {}",
+                    queue.entry().name(),
+                    e.reason());
+        }
+    }
+
+    void delete(SqsCall call) throws IOException {
+        Queue queue = access.queue(call);
+        replySingle(
+                call,
+                acknowledged(
+                        call, queues.delete(queue, List.of(call.parameters().requiredText(HANDLE)))));
+    }
+
+    void deleteBatch(SqsCall call) throws IOException {
+        Queue queue = access.queue(call);
+        batch(call, entry -> entry.requiredText(HANDLE), handles -> acknowledged(call, queues.delete(queue, handles)));
+    }
+
+    private static Results acknowledged(SqsCall call, Results results) {
+        results.receipts()
+                .forEach(receipt -> ReplyHeader.ACK.add(
+                        call.response(), ReceiptReply.of(receipt).header()));
+        return results;
+    }
+
+    void changeVisibility(SqsCall call) throws IOException {
+        Queue queue = access.queue(call);
+        replySingle(call, queues.changeVisibility(queue, call.account().userId(), List.of(change(call.parameters()))));
+    }
+
+    void changeVisibilityBatch(SqsCall call) throws IOException {
+        Queue queue = access.queue(call);
+        batch(
+                call,
+                ReceiveActions::change,
+                changes -> queues.changeVisibility(queue, call.account().userId(), changes));
+    }
+
+    private static VisibilityChange change(Parameters given) {
+        Long millis = visibilityMillis(given);
+        if (millis == null) {
+            throw SqsException.missing(VISIBILITY);
+        }
+        return new VisibilityChange(given.requiredText(HANDLE), millis);
+    }
+
+    private static void replySingle(SqsCall call, Results results) throws IOException {
+        KeptlogException failure = results.errors().getFirst();
+        if (failure != null) {
+            throw failure;
+        }
+        call.reply(Map.of());
+    }
+
+    private static <T> void batch(SqsCall call, Function<Parameters, T> read, Function<List<T>, Results> act)
+            throws IOException {
+        var reply = new SqsReplies.Batch();
+        var valid = new LinkedHashMap<String, T>();
+        call.parameters().entries().forEach((id, entry) -> {
+            try {
+                valid.put(id, read.apply(entry));
+            } catch (SqsException e) {
+                reply.failed(id, e);
+            }
+        });
+        Iterator<@Nullable KeptlogException> failures =
+                act.apply(List.copyOf(valid.values())).errors().iterator();
+        for (String id : valid.keySet()) {
+            KeptlogException failure = failures.next();
+            if (failure == null) {
+                reply.succeeded(id, Map.of());
+            } else if (SqsReplies.errorOf(call.action(), failure).kind() == ErrorCode.BAD_REQUEST) {
+                reply.failed(id, failure);
+            } else {
+                // SDKs retry a request but not an entry, and the other entries can safely be repeated.
+                throw failure;
+            }
+        }
+        reply.writeTo(call.response());
+    }
+}

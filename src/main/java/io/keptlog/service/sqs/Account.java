@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.sqs;
+
+/**
+ * A stream as one request sees it.
+ *
+ * @param id the stream's id as 12 digits
+ * @param region whichever the request was signed for
+ * @param userId the owner of the request's key
+ */
+public record Account(int streamId, String id, String region, int userId) {
+    public String arn(String queueName) {
+        return "arn:aws:sqs:" + region + ":" + id + ":" + queueName;
+    }
+
+    /** @throws SqsException ACCESS_DENIED */
+    public void requireSame(String otherId) {
+        if (!id.equals(otherId)) {
+            throw new SqsException(
+                    SqsError.ACCESS_DENIED,
+                    "This access key belongs to the account " + id + ", not to " + SqsException.quoted(otherId) + ".");
+        }
+    }
+}

@@ -1,0 +1,354 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.sqs;
+
+import com.google.common.base.Suppliers;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.IdempotencyWindow;
+import io.keptlog.domain.catalog.StreamEntry;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.domain.claims.DeadLetterHeaders;
+import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.QueueCounts;
+import io.keptlog.domain.claims.QueueEntry;
+import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.service.CatalogLookup;
+import io.keptlog.service.FormatGate;
+import io.keptlog.service.Micros;
+import io.keptlog.service.catalog.CatalogService;
+import io.keptlog.service.catalog.TopicOption.TopicSettings;
+import io.keptlog.service.groups.ClaimService.GroupName;
+import io.keptlog.service.groups.GroupOption;
+import io.keptlog.service.groups.GroupReset;
+import io.keptlog.service.groups.GroupService;
+import io.keptlog.service.groups.Queue;
+import io.keptlog.service.groups.QueueService;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
+import java.time.InstantSource;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Creates, describes, changes and deletes queues as SQS does. It checks no permission.
+ *
+ * <p>A queue is a topic and a group, which are created one after the other. A topic that is {@link TopicOptions#MADE_FOR_QUEUE} and has never had
+ * a group is what a crash, or a concurrent request, leaves between the two steps; the next request finishes it. Thread-safe.
+ */
+public final class QueueAdmin {
+    private static final int TAGS_MAX = 50;
+    private static final int TAG_KEY_MAX_CHARS = 128;
+    private static final int TAG_VALUE_MAX_CHARS = 256;
+
+    private final Catalog catalog;
+    private final CatalogService topics;
+    private final GroupService groups;
+    private final GroupReset reset;
+    private final QueueService queues;
+    private final InstantSource clock;
+
+    public QueueAdmin(
+            Catalog catalog,
+            CatalogService topics,
+            GroupService groups,
+            GroupReset reset,
+            QueueService queues,
+            InstantSource clock) {
+        this.catalog = catalog;
+        this.topics = topics;
+        this.groups = groups;
+        this.reset = reset;
+        this.queues = queues;
+        this.clock = clock;
+    }
+
+    /** Also finds a queue that another broker has just created. */
+    public @Nullable Queue find(Account account, String name) {
+        Queue known = Queue.find(catalog.state(), account.streamId(), name);
+        return known != null ? known : Queue.find(catalog.latest(), account.streamId(), name);
+    }
+
+    /** Sorted by name. */
+    public List<Queue> list(Account account) {
+        return Queue.all(catalog.latest(), account.streamId());
+    }
+
+    /** The queues whose dead letters go to this one, sorted by name. */
+    public List<Queue> deadLetterSources(Account account, Queue target) {
+        return list(account).stream()
+                .filter(source -> {
+                    GroupOptions.DeadLetterTopic topic =
+                            source.group().options().deadLetterTopic();
+                    return topic != null && topic.topicId() == target.topic().id();
+                })
+                .toList();
+    }
+
+    /** The ARN of the queue that a dead letter comes from; null for any other message. */
+    public @Nullable String deadLetterSourceArn(Account account, EventAttributes attributes) {
+        DeadLetterHeaders.Origin origin = DeadLetterHeaders.origin(attributes);
+        TopicEntry topic = origin == null ? null : findTopic(account, origin.topic());
+        GroupEntry group = origin == null || topic == null
+                ? null
+                : CatalogLookup.findGroup(topic, new Identifier.Name(origin.group()));
+        QueueEntry source = group == null ? null : group.options().queue();
+        return source == null ? null : account.arn(source.name());
+    }
+
+    /** Does nothing if the queue exists and has the given attributes. */
+    public void create(Account account, String name, Map<String, String> attributes, Map<String, String> tags) {
+        new FormatGate(catalog).require(Format.QUEUES, "Queues");
+        boolean fifo = name.endsWith(".fifo");
+        boolean saysFifo = Boolean.parseBoolean(attributes.get(QueueAttribute.FIFO_QUEUE.wireName()));
+        Queue existing = find(account, name);
+        if (!QueueEntry.isValidName(name) || (existing == null && fifo != saysFifo)) {
+            throw SqsException.invalid(
+                    "A queue's name must have 1 to 80 letters, digits, hyphens and underscores. It must end with .fifo if"
+                            + " the attribute FifoQueue is true, and only then.");
+        }
+        Map<QueueAttribute, String> wanted = QueueAttribute.parse(attributes, fifo);
+        requireValid(tags);
+        if (existing == null) {
+            try {
+                createTopicAndGroup(account, name, wanted, tags);
+                reconnectSources(account, name);
+                return;
+            } catch (KeptlogException e) {
+                // Workers that start together create their queue together.
+                existing = find(account, name);
+                if (existing == null) {
+                    throw e;
+                }
+            }
+        }
+        for (var attribute : wanted.entrySet()) {
+            if (!attribute.getKey().isSame(value(account, existing, attribute.getKey()), attribute.getValue())) {
+                throw new SqsException(
+                        SqsError.QUEUE_NAME_EXISTS,
+                        "A queue with this name already exists, and has another value for "
+                                + attribute.getKey().wireName() + ".");
+            }
+        }
+    }
+
+    private void createTopicAndGroup(
+            Account account, String name, Map<QueueAttribute, String> wanted, Map<String, String> tags) {
+        boolean fifo = name.endsWith(".fifo");
+        Map<String, String> options = groupOptions(account, wanted, fifo);
+        options.put(GroupOption.QUEUE.key(), name);
+        String retention = wanted.getOrDefault(
+                QueueAttribute.MESSAGE_RETENTION_PERIOD, Long.toString(QueueAttribute.RETENTION_DEFAULT_SECONDS));
+        TopicEntry topic = unusedTopic(account, name, retention);
+        groups.create(
+                streamOf(topic),
+                new Identifier.Numeric(topic.id()),
+                name,
+                options,
+                account.userId(),
+                entry -> new QueueEntry(name, entry.modifiedAtMicros(), with(entry, wanted), new TreeMap<>(tags)));
+        setRetention(topic, retention);
+    }
+
+    private TopicEntry unusedTopic(Account account, String name, String retentionSeconds) {
+        var settings = new TopicSettings(
+                Map.of(),
+                Map.of(
+                        "durability",
+                        "persisted",
+                        "consumer_offset_durability",
+                        "persisted",
+                        IdempotencyWindow.KEY,
+                        "5m",
+                        "message_expiry",
+                        retentionSeconds + "s"));
+        try {
+            return topics.createTopicForQueue(new Identifier.Numeric(account.streamId()), name, settings)
+                    .entry();
+        } catch (KeptlogException e) {
+            TopicEntry topic = findTopic(account, name);
+            if (e.code() != ErrorCode.TOPIC_NAME_ALREADY_EXISTS || topic == null) {
+                throw e;
+            }
+            if (!topic.options().isMadeForQueue() || topic.nextGroupId() > 0) {
+                throw new SqsException(
+                        SqsError.QUEUE_NAME_EXISTS,
+                        "The stream has a topic with this name, but no such queue. Choose another"
+                                + " name, or give the topic a group with the option 'queue'.");
+            }
+            return topic;
+        }
+    }
+
+    private @Nullable TopicEntry findTopic(Account account, String name) {
+        StreamEntry stream = catalog.state().streams().get(account.streamId());
+        return stream == null ? null : stream.findTopic(new Identifier.Name(name));
+    }
+
+    /** A policy names its dead letter queue, so it also means a later queue of that name. A group knows the id of a topic instead. */
+    private void reconnectSources(Account account, String name) {
+        CatalogState state = catalog.state();
+        for (Queue source : Queue.all(state, account.streamId())) {
+            GroupOptions.DeadLetterTopic target = source.group().options().deadLetterTopic();
+            if (target != null && state.findTopic(account.streamId(), target.topicId()) == null) {
+                String policy = RedrivePolicy.of(source, account, state);
+                if (!policy.isEmpty() && RedrivePolicy.parse(policy).queueName().equals(name)) {
+                    change(account, source, Map.of(QueueAttribute.REDRIVE_POLICY, policy));
+                }
+            }
+        }
+    }
+
+    /** By name. Attributes that are not set are left out. */
+    public Map<String, String> attributes(Account account, Queue queue, Collection<QueueAttribute> wanted) {
+        Supplier<QueueCounts> counts = Suppliers.memoize(() -> queues.counts(queue));
+        var values = new LinkedHashMap<String, String>();
+        wanted.forEach(attribute ->
+                values.put(attribute.wireName(), attribute.value(queue, account, catalog.state(), counts)));
+        values.values().removeIf(String::isEmpty);
+        return values;
+    }
+
+    private String value(Account account, Queue queue, QueueAttribute attribute) {
+        return attributes(account, queue, List.of(attribute)).getOrDefault(attribute.wireName(), "");
+    }
+
+    public void setAttributes(Account account, Queue queue, Map<String, String> attributes) {
+        change(account, queue, QueueAttribute.parse(attributes, queue.entry().fifo()));
+    }
+
+    private void change(Account account, Queue queue, Map<QueueAttribute, String> wanted) {
+        Set<String> reset = "".equals(wanted.get(QueueAttribute.REDRIVE_POLICY))
+                ? Set.of(GroupOption.DEAD_LETTER_TOPIC.key(), GroupOption.MAX_DELIVERIES.key())
+                : Set.of();
+        long now = Micros.now(clock);
+        groups.update(
+                queue.groupName(),
+                groupOptions(account, wanted, queue.entry().fifo()),
+                reset,
+                account.userId(),
+                entry -> new QueueEntry(entry.name(), now, with(entry, wanted), entry.tags()));
+        String retention = wanted.get(QueueAttribute.MESSAGE_RETENTION_PERIOD);
+        // A topic that keeps its messages forever shows the longest period. A tool that writes back what it has read
+        // must not change that.
+        if (retention != null && !retention.equals(value(account, queue, QueueAttribute.MESSAGE_RETENTION_PERIOD))) {
+            setRetention(queue.topic(), retention);
+        }
+    }
+
+    private void setRetention(TopicEntry topic, String seconds) {
+        if (topic.options().messageExpiryMicros() != TimeUnit.SECONDS.toMicros(Long.parseLong(seconds))) {
+            topics.updateTopic(
+                    streamOf(topic),
+                    new Identifier.Numeric(topic.id()),
+                    null,
+                    new TopicSettings(Map.of(), Map.of("message_expiry", seconds + "s")));
+        }
+    }
+
+    private Map<String, String> groupOptions(Account account, Map<QueueAttribute, String> wanted, boolean fifo) {
+        var options = new HashMap<String, String>();
+        String visibility = wanted.get(QueueAttribute.VISIBILITY_TIMEOUT);
+        if (visibility != null) {
+            options.put(GroupOption.LEASE.key(), visibility + "s");
+        }
+        String delay = wanted.get(QueueAttribute.DELAY_SECONDS);
+        if (delay != null && fifo) {
+            options.put(GroupOption.DELAY.key(), delay + "s");
+        }
+        String redrive = wanted.getOrDefault(QueueAttribute.REDRIVE_POLICY, "");
+        if (!redrive.isEmpty()) {
+            RedrivePolicy policy = RedrivePolicy.parse(redrive);
+            account.requireSame(policy.accountId());
+            Queue target = find(account, policy.queueName());
+            if (target == null) {
+                throw RedrivePolicy.invalid("the dead letter queue does not exist");
+            }
+            if (target.entry().fifo() != fifo) {
+                throw RedrivePolicy.invalid(
+                        "the dead letter queue must be a " + (fifo ? "FIFO" : "standard") + " queue too");
+            }
+            options.put(
+                    GroupOption.DEAD_LETTER_TOPIC.key(),
+                    Integer.toString(target.topic().id()));
+            options.put(GroupOption.MAX_DELIVERIES.key(), Integer.toString(policy.maxReceiveCount()));
+        }
+        return options;
+    }
+
+    private static SortedMap<String, String> with(QueueEntry entry, Map<QueueAttribute, String> wanted) {
+        var stored = new TreeMap<>(entry.attributes());
+        wanted.forEach((attribute, value) -> {
+            if (attribute.isStored(entry.fifo())) {
+                stored.put(attribute.wireName(), value);
+            }
+        });
+        stored.values().removeIf(String::isEmpty);
+        return stored;
+    }
+
+    public void changeTags(Account account, Queue queue, Map<String, String> added, Collection<String> removed) {
+        groups.update(queue.groupName(), Map.of(), Set.of(), account.userId(), entry -> {
+            var tags = new TreeMap<>(entry.tags());
+            tags.putAll(added);
+            removed.forEach(tags::remove);
+            requireValid(tags);
+            return new QueueEntry(entry.name(), entry.modifiedAtMicros(), entry.attributes(), tags);
+        });
+    }
+
+    private static void requireValid(Map<String, String> tags) {
+        if (tags.size() > TAGS_MAX) {
+            throw SqsException.invalid("A queue can have at most " + TAGS_MAX + " tags.");
+        }
+        tags.forEach((key, value) -> {
+            if (key.isEmpty()
+                    || key.length() > TAG_KEY_MAX_CHARS
+                    || value.length() > TAG_VALUE_MAX_CHARS
+                    || !SqsMessage.isXmlText(key)
+                    || !SqsMessage.isXmlText(value)) {
+                throw SqsException.invalid(
+                        "A tag's key must have 1 to " + TAG_KEY_MAX_CHARS + " characters and its value at most "
+                                + TAG_VALUE_MAX_CHARS + ", all of which XML must allow.");
+            }
+        });
+    }
+
+    /** Ends all of the queue's messages. They stay in the topic, for its other groups and readers. */
+    public void purge(Account account, Queue queue) {
+        reset.toEnd(queue.groupName(), account.userId());
+    }
+
+    public void delete(Queue queue) {
+        GroupName name = queue.groupName();
+        try {
+            topics.deleteTopicIf(
+                    name.stream(),
+                    name.topic(),
+                    topic -> topic.options().isMadeForQueue()
+                            && topic.groups()
+                                    .keySet()
+                                    .equals(Set.of(queue.group().id())));
+        } catch (KeptlogException e) {
+            if (e.code() != ErrorCode.PRECONDITION_FAILED) {
+                throw e;
+            }
+            groups.delete(name.stream(), name.topic(), name.group());
+        }
+    }
+
+    private static Identifier streamOf(TopicEntry topic) {
+        return new Identifier.Numeric(topic.streamId());
+    }
+}

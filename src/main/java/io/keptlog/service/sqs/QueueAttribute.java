@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.sqs;
+
+import com.google.common.base.CaseFormat;
+import io.keptlog.domain.Quantities;
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.QueueCounts;
+import io.keptlog.service.groups.Queue;
+import io.keptlog.service.send.DeliveryTime;
+import java.util.EnumMap;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+/** The attributes of a queue: which values each accepts, and where its value comes from. An empty text means that one is not set. */
+public enum QueueAttribute {
+    VISIBILITY_TIMEOUT,
+    MESSAGE_RETENTION_PERIOD,
+    DELAY_SECONDS,
+    MAXIMUM_MESSAGE_SIZE,
+    RECEIVE_MESSAGE_WAIT_TIME_SECONDS,
+    REDRIVE_POLICY,
+    REDRIVE_ALLOW_POLICY,
+    FIFO_QUEUE,
+    CONTENT_BASED_DEDUPLICATION,
+    DEDUPLICATION_SCOPE,
+    FIFO_THROUGHPUT_LIMIT,
+    POLICY,
+    KMS_MASTER_KEY_ID,
+    KMS_DATA_KEY_REUSE_PERIOD_SECONDS,
+    SQS_MANAGED_SSE_ENABLED,
+    QUEUE_ARN,
+    CREATED_TIMESTAMP,
+    LAST_MODIFIED_TIMESTAMP,
+    APPROXIMATE_NUMBER_OF_MESSAGES,
+    APPROXIMATE_NUMBER_OF_MESSAGES_NOT_VISIBLE,
+    APPROXIMATE_NUMBER_OF_MESSAGES_DELAYED;
+
+    public static final int MESSAGE_MAX_BYTES = 1 << 20;
+    public static final int VISIBILITY_MAX_SECONDS = 43_200;
+    public static final int WAIT_MAX_SECONDS = 20;
+    public static final int DELAY_MAX_SECONDS = (int) DeliveryTime.AHEAD_MAX.toSeconds();
+
+    static final String PER_MESSAGE_GROUP = "messageGroup";
+    static final long RETENTION_DEFAULT_SECONDS = TimeUnit.DAYS.toSeconds(4);
+
+    private static final long RETENTION_MIN_SECONDS = 60;
+    private static final long RETENTION_MAX_SECONDS = TimeUnit.DAYS.toSeconds(14);
+    private static final int MESSAGE_SIZE_MIN_BYTES = 1 << 10;
+
+    /** Values are kept in the catalog. */
+    private static final int VALUE_MAX_CHARS = 1_000;
+
+    private static final String ALLOW_ALL = "{\"redrivePermission\":\"allowAll\"}";
+
+    private final String wireName = CaseFormat.UPPER_UNDERSCORE.to(CaseFormat.UPPER_CAMEL, name());
+
+    public String wireName() {
+        return wireName;
+    }
+
+    /** @throws SqsException INVALID_ATTRIBUTE_NAME */
+    public static QueueAttribute named(String name) {
+        return Stream.of(values())
+                .filter(attribute -> attribute.wireName.equals(name))
+                .findFirst()
+                .orElseThrow(() -> new SqsException(
+                        SqsError.INVALID_ATTRIBUTE_NAME, "Unknown attribute " + SqsException.quoted(name) + "."));
+    }
+
+    /**
+     * Checks what a request sets, and gives numbers and booleans their usual spelling.
+     *
+     * @throws SqsException INVALID_ATTRIBUTE_NAME, INVALID_ATTRIBUTE_VALUE, INVALID_PARAMETER_VALUE
+     */
+    static Map<QueueAttribute, String> parse(Map<String, String> attributes, boolean fifo) {
+        var parsed = new EnumMap<QueueAttribute, String>(QueueAttribute.class);
+        attributes.forEach((name, text) -> parsed.put(named(name), named(name).checked(text, fifo)));
+        return parsed;
+    }
+
+    private String checked(String text, boolean fifo) {
+        if (isOnlyForFifo() && !fifo && !(this == FIFO_QUEUE && text.equalsIgnoreCase("false"))) {
+            throw new SqsException(
+                    SqsError.INVALID_ATTRIBUTE_NAME,
+                    wireName + " is only for FIFO queues, whose names end with .fifo.");
+        }
+        return switch (this) {
+            case VISIBILITY_TIMEOUT -> number(text, 0, VISIBILITY_MAX_SECONDS);
+            case MESSAGE_RETENTION_PERIOD -> number(text, RETENTION_MIN_SECONDS, RETENTION_MAX_SECONDS);
+            case DELAY_SECONDS -> number(
+                    text, 0, fifo ? TimeUnit.MILLISECONDS.toSeconds(GroupOptions.PAUSE_MAX_MILLIS) : DELAY_MAX_SECONDS);
+            case MAXIMUM_MESSAGE_SIZE -> number(text, MESSAGE_SIZE_MIN_BYTES, MESSAGE_MAX_BYTES);
+            case RECEIVE_MESSAGE_WAIT_TIME_SECONDS -> number(text, 0, WAIT_MAX_SECONDS);
+            case REDRIVE_POLICY -> {
+                var unused = text.isEmpty() ? null : RedrivePolicy.parse(requireShort(text));
+                yield text;
+            }
+            case REDRIVE_ALLOW_POLICY -> supportedIf(
+                    text.isEmpty() || requireShort(text).replaceAll("\\s", "").equals(ALLOW_ALL),
+                    text,
+                    "Any user who may send to a queue can make it a dead letter queue.");
+            case FIFO_QUEUE -> oneOf(text, Boolean.toString(fifo));
+            case CONTENT_BASED_DEDUPLICATION -> oneOf(text, "true", "false");
+            case DEDUPLICATION_SCOPE -> oneOf(text, "queue", PER_MESSAGE_GROUP);
+            case FIFO_THROUGHPUT_LIMIT -> oneOf(text, "perQueue", "perMessageGroupId");
+            case POLICY -> supportedIf(text.isEmpty(), text, "An access key has the permissions of its user.");
+            case KMS_MASTER_KEY_ID, KMS_DATA_KEY_REUSE_PERIOD_SECONDS -> supportedIf(
+                    text.isEmpty(), text, "Encrypt the server's disk instead.");
+            case SQS_MANAGED_SSE_ENABLED -> supportedIf(
+                    text.equalsIgnoreCase("false"), "false", "Encrypt the server's disk instead.");
+            default -> throw new SqsException(SqsError.INVALID_ATTRIBUTE_NAME, wireName + " can only be read.");
+        };
+    }
+
+    private boolean isOnlyForFifo() {
+        return this == FIFO_QUEUE
+                || this == CONTENT_BASED_DEDUPLICATION
+                || this == DEDUPLICATION_SCOPE
+                || this == FIFO_THROUGHPUT_LIMIT;
+    }
+
+    private String number(String text, long min, long max) {
+        return Quantities.number(text.strip())
+                .filter(number -> number >= min && number <= max)
+                .map(Object::toString)
+                .orElseThrow(() -> invalid(" must be a whole number from " + min + " to " + max + "."));
+    }
+
+    private String oneOf(String text, String... words) {
+        return Stream.of(words)
+                .filter(text.strip()::equalsIgnoreCase)
+                .findFirst()
+                .orElseThrow(() -> invalid(" must be " + String.join(" or ", words) + " for this queue."));
+    }
+
+    private String requireShort(String text) {
+        if (text.length() > VALUE_MAX_CHARS) {
+            throw invalid(" can have at most " + VALUE_MAX_CHARS + " characters.");
+        }
+        return text;
+    }
+
+    private String supportedIf(boolean supported, String value, String advice) {
+        if (!supported) {
+            throw invalid(" is not supported. " + advice);
+        }
+        return value;
+    }
+
+    private SqsException invalid(String rest) {
+        return new SqsException(SqsError.INVALID_ATTRIBUTE_VALUE, wireName + rest);
+    }
+
+    /** Whether the value is kept with the queue, and not in an option of its group or topic. */
+    boolean isStored(boolean fifo) {
+        return switch (this) {
+            case VISIBILITY_TIMEOUT, MESSAGE_RETENTION_PERIOD, FIFO_QUEUE -> false;
+            case DELAY_SECONDS -> !fifo;
+            default -> true;
+        };
+    }
+
+    /** The value that is kept with the queue, or else the default. */
+    public String stored(Queue queue) {
+        String value = queue.entry().attributes().get(wireName);
+        if (value != null) {
+            return value;
+        }
+        return switch (this) {
+            case DELAY_SECONDS, RECEIVE_MESSAGE_WAIT_TIME_SECONDS -> "0";
+            case MAXIMUM_MESSAGE_SIZE -> Integer.toString(MESSAGE_MAX_BYTES);
+            case FIFO_QUEUE -> "true";
+            case CONTENT_BASED_DEDUPLICATION, SQS_MANAGED_SSE_ENABLED -> "false";
+            case DEDUPLICATION_SCOPE -> "queue";
+            case FIFO_THROUGHPUT_LIMIT -> "perQueue";
+            default -> "";
+        };
+    }
+
+    String value(Queue queue, Account account, CatalogState state, Supplier<QueueCounts> counts) {
+        boolean fifo = queue.entry().fifo();
+        GroupOptions options = queue.group().options();
+        long expiryMicros = queue.topic().options().messageExpiryMicros();
+        return switch (this) {
+            case VISIBILITY_TIMEOUT -> seconds(options.leaseMillis(), TimeUnit.MILLISECONDS);
+                // SQS has no value for "never".
+            case MESSAGE_RETENTION_PERIOD -> expiryMicros < 0
+                    ? Long.toString(RETENTION_MAX_SECONDS)
+                    : seconds(expiryMicros, TimeUnit.MICROSECONDS);
+            case DELAY_SECONDS -> fifo ? seconds(options.delayMillis(), TimeUnit.MILLISECONDS) : stored(queue);
+            case REDRIVE_POLICY -> RedrivePolicy.of(queue, account, state);
+            case QUEUE_ARN -> account.arn(queue.entry().name());
+            case CREATED_TIMESTAMP -> seconds(queue.group().createdAtMicros(), TimeUnit.MICROSECONDS);
+            case LAST_MODIFIED_TIMESTAMP -> seconds(queue.entry().modifiedAtMicros(), TimeUnit.MICROSECONDS);
+            case APPROXIMATE_NUMBER_OF_MESSAGES -> Long.toString(counts.get().visible());
+            case APPROXIMATE_NUMBER_OF_MESSAGES_NOT_VISIBLE -> Long.toString(
+                    counts.get().inFlight());
+            case APPROXIMATE_NUMBER_OF_MESSAGES_DELAYED -> Long.toString(
+                    counts.get().delayed());
+            default -> isOnlyForFifo() && !fifo ? "" : stored(queue);
+        };
+    }
+
+    private static String seconds(long amount, TimeUnit unit) {
+        return Long.toString(unit.toSeconds(amount));
+    }
+
+    /** Whether a queue that has the present value needs no change to have the wanted one. */
+    boolean isSame(String present, String wanted) {
+        if (this == REDRIVE_POLICY && !present.isEmpty() && !wanted.isEmpty()) {
+            return RedrivePolicy.parse(present).equals(RedrivePolicy.parse(wanted));
+        }
+        // The name decides whether a queue is FIFO, and the only policy that is supported is also the default.
+        return this == FIFO_QUEUE || this == REDRIVE_ALLOW_POLICY || present.equals(wanted);
+    }
+}

@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.users;
+
+import com.google.common.util.concurrent.RateLimiter;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.catalog.AccessKeyEntry;
+import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.CatalogState;
+import io.keptlog.domain.catalog.StreamEntry;
+import io.keptlog.domain.catalog.UserEntry;
+import io.keptlog.service.CatalogLookup;
+import io.keptlog.service.FormatGate;
+import io.keptlog.service.Micros;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
+import java.security.SecureRandom;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.apache.commons.codec.digest.HmacAlgorithms;
+import org.apache.commons.codec.digest.HmacUtils;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Access keys, with which AWS clients sign their requests. A key's id is {@code KPAK}, the user's id and 64 random bits, in hex, so that a
+ * look-up checks the keys of one user only.
+ *
+ * <p>The server needs a secret itself to check a signature, so it cannot keep only a hash. It computes the secret from the key's id, a salt in the
+ * catalog and, if there is one, a master secret that it never stores. Thread-safe.
+ */
+public final class AccessKeyService {
+    public static final int KEYS_PER_USER_MAX = 100;
+    public static final String MASTER_SECRET_SETTING = "keptlog.sqs.master-secret";
+
+    private static final Logger LOG = LoggerFactory.getLogger(AccessKeyService.class);
+    private static final int NAME_MAX_BYTES = 64;
+    private static final int SALT_BYTES = 32;
+    private static final int CHECK_CHARS = 8;
+    private static final String ID_PREFIX = "KPAK";
+    private static final Pattern ID = Pattern.compile(ID_PREFIX + "([0-9A-F]{8})[0-9A-F]{16}");
+    private static final HexFormat HEX = HexFormat.of().withUpperCase();
+
+    /** How often unknown ids, which anybody can send, make a broker ask the metadata store. */
+    private static final int CATCH_UPS_PER_SECOND = 10;
+
+    private final Catalog catalog;
+    private final InstantSource clock;
+    private final @Nullable String masterSecret;
+    private final SecureRandom random = new SecureRandom();
+    private final RateLimiter catchUps = RateLimiter.create(CATCH_UPS_PER_SECOND);
+
+    public AccessKeyService(Catalog catalog, InstantSource clock, @Nullable String masterSecret) {
+        this.catalog = catalog;
+        this.clock = clock;
+        this.masterSecret = masterSecret;
+    }
+
+    /** A key with its user and its stream. */
+    public record AccessKey(UserEntry user, StreamEntry stream, AccessKeyEntry entry) {}
+
+    /** Sorted by name. Expired keys are listed until they are deleted. */
+    public List<AccessKey> list(int userId) {
+        CatalogState state = catalog.state();
+        UserEntry user = state.users().get(userId);
+        return user == null ? List.of() : keysOf(state, user);
+    }
+
+    /** A key ends with its stream. A restore of one topic leaves such keys in the catalog. */
+    private static List<AccessKey> keysOf(CatalogState state, UserEntry user) {
+        var keys = new ArrayList<AccessKey>();
+        for (AccessKeyEntry entry : user.accessKeys().values()) {
+            StreamEntry stream = state.streams().get(entry.streamId());
+            if (stream != null) {
+                keys.add(new AccessKey(user, stream, entry));
+            }
+        }
+        return keys;
+    }
+
+    /** @param usedToken digest of the personal access token that authenticated the request, or null; the key expires with it */
+    public AccessKey create(int userId, Identifier stream, String name, @Nullable String usedToken) {
+        new FormatGate(catalog).require(Format.QUEUES, "Access keys");
+        UserService.requireName(name, 1, NAME_MAX_BYTES, ErrorCode.BAD_REQUEST, "name");
+        if (name.equals(".") || name.equals("..")) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST, "The name must not be '.' or '..', which no path can contain.", "name");
+        }
+        byte[] saltBytes = new byte[SALT_BYTES];
+        random.nextBytes(saltBytes);
+        String salt = HEX.formatHex(saltBytes);
+        String id = ID_PREFIX + HEX.toHexDigits(userId) + HEX.toHexDigits(random.nextLong());
+        catalog.change(state -> {
+            UserEntry user = UserService.require(state, userId);
+            int streamId = CatalogLookup.stream(state, stream, CatalogLookup.Missing.SPECIFIC)
+                    .id();
+            requireRoom(keysOf(state, user), name);
+            long expiryAt = TokenService.latestExpiry(user, usedToken);
+            return new CatalogChange.AccessKeyCreated(
+                    userId,
+                    new AccessKeyEntry(name, id, streamId, salt, masterSecretCheck(salt), Micros.now(clock), expiryAt));
+        });
+        AccessKey created = find(catalog.state(), userId, id);
+        if (created == null) {
+            throw new KeptlogException(
+                    ErrorCode.RESOURCE_NOT_FOUND, "The new key, its user or its stream has just been deleted.");
+        }
+        return created;
+    }
+
+    private static void requireRoom(List<AccessKey> keys, String name) {
+        if (keys.stream().anyMatch(key -> key.entry().name().equals(name))) {
+            throw new KeptlogException(
+                    ErrorCode.ACCESS_KEY_NAME_ALREADY_EXISTS,
+                    "You already have an access key named '" + name + "'.",
+                    "name");
+        }
+        if (keys.size() >= KEYS_PER_USER_MAX) {
+            throw new KeptlogException(
+                    ErrorCode.BAD_REQUEST,
+                    "A user can have at most " + KEYS_PER_USER_MAX + " access keys; delete one first.");
+        }
+    }
+
+    public void delete(int userId, String name) {
+        catalog.change(state -> {
+            if (keysOf(state, UserService.require(state, userId)).stream()
+                    .noneMatch(key -> key.entry().name().equals(name))) {
+                throw new KeptlogException(
+                        ErrorCode.RESOURCE_NOT_FOUND, "You have no access key named '" + name + "'.", "name");
+            }
+            return new CatalogChange.AccessKeyDeleted(userId, name);
+        });
+    }
+
+    /**
+     * Null if the key does not exist or has expired. The user may be inactive. Also finds a key that another broker has just created.
+     *
+     * @throws KeptlogException QUORUM_UNAVAILABLE: the broker cannot tell
+     */
+    public @Nullable AccessKey find(String id) {
+        Matcher parts = ID.matcher(id);
+        if (!parts.matches()) {
+            return null;
+        }
+        int userId = HexFormat.fromHexDigits(parts.group(1));
+        AccessKey key = find(catalog.state(), userId, id);
+        if (key == null && catchUps.tryAcquire()) {
+            key = find(catalog.latest(), userId, id);
+        }
+        return key == null || key.entry().isExpired(Micros.now(clock)) ? null : key;
+    }
+
+    private static @Nullable AccessKey find(CatalogState state, int userId, String id) {
+        UserEntry user = state.users().get(userId);
+        if (user != null) {
+            for (AccessKey key : keysOf(state, user)) {
+                if (key.entry().id().equals(id)) {
+                    return key;
+                }
+            }
+        }
+        return null;
+    }
+
+    /** Null if the key was made with a master secret that this server does not have. */
+    public @Nullable String secret(AccessKeyEntry key) {
+        String check = key.masterSecretCheck();
+        if (check != null && !check.equals(masterSecretCheck(key.secretSalt()))) {
+            return null;
+        }
+        return hmac(key.secretSalt(), check == null ? key.id() : key.id() + "\0" + masterSecret);
+    }
+
+    private @Nullable String masterSecretCheck(String salt) {
+        return masterSecret == null
+                ? null
+                : hmac(salt, "check\0" + masterSecret).substring(0, CHECK_CHARS);
+    }
+
+    private static String hmac(String salt, String text) {
+        return new HmacUtils(HmacAlgorithms.HMAC_SHA_256, HEX.parseHex(salt)).hmacHex(text);
+    }
+
+    /** Tells the operator about keys that do not fit this server's master secret. */
+    public void logMismatches() {
+        CatalogState state = catalog.state();
+        List<AccessKeyEntry> all = state.users().values().stream()
+                .flatMap(user -> keysOf(state, user).stream())
+                .map(AccessKey::entry)
+                .toList();
+        long unusable = all.stream().filter(key -> secret(key) == null).count();
+        if (unusable > 0) {
+            LOG.warn(
+                    "Access keys will fail, because {} is {} they were made with: keys={}",
+                    MASTER_SECRET_SETTING,
+                    masterSecret == null ? "not set. Set it to the master secret that" : "not the master secret that",
+                    unusable);
+        }
+        long unprotected =
+                all.stream().filter(key -> key.masterSecretCheck() == null).count();
+        if (masterSecret != null && unprotected > 0) {
+            LOG.warn(
+                    "Some access keys are older than {}, so their secrets can be computed from the catalog or the archive. Replace them: keys={}",
+                    MASTER_SECRET_SETTING,
+                    unprotected);
+        }
+    }
+}
