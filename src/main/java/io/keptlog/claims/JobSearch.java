@@ -78,15 +78,7 @@ final class JobSearch {
                     .iterator();
         }
         JobState wanted = choice.state();
-        JobCategory category = wanted == null
-                ? JobCategory.ALL
-                : switch (wanted) {
-                    case RUNNING -> JobCategory.RUNNING;
-                    case RETRYING -> JobCategory.RETRYING;
-                    case SCHEDULED -> JobCategory.SCHEDULED;
-                    case HELD -> JobCategory.BEHIND_KEY;
-                    case DEAD -> JobCategory.DEAD;
-                };
+        JobCategory category = wanted == null ? JobCategory.ALL : JobStates.category(wanted);
         return window.all(category, wanted == JobState.HELD && window.held() == 0 ? Long.MAX_VALUE : fromOffset)
                 .iterator();
     }
@@ -98,22 +90,12 @@ final class JobSearch {
         }
         // A job that is named by its offset needs no state.
         return choice.state() == null
-                ? choice.offsets() != null || stateOf(job) != null
-                : stateOf(job) == choice.state();
-    }
-
-    private @Nullable JobState stateOf(Job job) {
-        return switch (job.phase) {
-            case RUNNING -> JobState.RUNNING;
-            case DEAD, MOVED -> JobState.DEAD;
-            case SCHEDULED -> JobState.SCHEDULED;
-            case BACKOFF -> JobState.RETRYING;
-            case WAITING -> job.isRetrying() ? JobState.RETRYING : state.window.isHeld(job) ? JobState.HELD : null;
-        };
+                ? choice.offsets() != null || JobStates.of(job, state.window) != null
+                : JobStates.of(job, state.window) == choice.state();
     }
 
     JobPage list(long fromOffset, long stop, int limit, long wallMillis) {
-        Found found = find(fromOffset, stop, limit, job -> stateOf(job) != null);
+        Found found = find(fromOffset, stop, limit, job -> JobStates.of(job, state.window) != null);
         return new JobPage(
                 found.jobs.stream().map(job -> listed(job, wallMillis)).toList(), found.nextOffset);
     }
@@ -128,7 +110,7 @@ final class JobSearch {
     }
 
     private JobPage.Listed listed(Job job, long wallMillis) {
-        JobState jobState = Objects.requireNonNull(stateOf(job));
+        JobState jobState = Objects.requireNonNull(JobStates.of(job, state.window));
         boolean comes = jobState == JobState.SCHEDULED || jobState == JobState.RETRYING;
         return new JobPage.Listed(
                 job.offset,

@@ -2,11 +2,13 @@
 package io.keptlog.metrics;
 
 import io.keptlog.domain.Usage;
+import io.keptlog.domain.claims.JobState;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.Meter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Tags;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -127,7 +129,7 @@ public final class UsageMeters {
     }
 
     private List<Meter> ofGroup(Tags tags, AtomicReference<Usage.Consumer> value) {
-        return List.of(
+        var meters = new ArrayList<Meter>(List.of(
                 gauge(
                         "keptlog.group.paused",
                         null,
@@ -137,13 +139,6 @@ public final class UsageMeters {
                         one -> one.paused() ? 1 : 0),
                 gauge("keptlog.group.open.claims", null, "Claims whose lease runs", tags, value, one -> one.lag()
                         .openClaims()),
-                gauge(
-                        "keptlog.group.retrying.messages",
-                        null,
-                        "Messages that have failed and will come again",
-                        tags,
-                        value,
-                        one -> one.lag().retrying()),
                 gauge(
                         "keptlog.group.blocked.messages",
                         null,
@@ -159,27 +154,6 @@ public final class UsageMeters {
                         value,
                         one -> one.lag().deadLetters()),
                 gauge(
-                        "keptlog.group.scheduled.messages",
-                        null,
-                        "Jobs that have never been due",
-                        tags,
-                        value,
-                        one -> one.lag().jobs().scheduled()),
-                gauge(
-                        "keptlog.group.held.messages",
-                        null,
-                        "Jobs behind an earlier one of their key that is dead or retrying",
-                        tags,
-                        value,
-                        one -> one.lag().jobs().held()),
-                gauge(
-                        "keptlog.group.dead.messages",
-                        null,
-                        "Dead letters that nobody has retried or skipped, including the moved ones",
-                        tags,
-                        value,
-                        one -> one.lag().jobs().dead()),
-                gauge(
                         "keptlog.group.hindered",
                         null,
                         "1 while a limit or a failure keeps a group from getting on",
@@ -187,7 +161,17 @@ public final class UsageMeters {
                         value,
                         one -> one.lag().jobs().hinderedPartitions() > 0 ? 1 : 0),
                 done(tags),
-                failed(tags));
+                failed(tags)));
+        for (JobState state : JobState.values()) {
+            meters.add(gauge(
+                    "keptlog.group." + state.wireName() + ".messages",
+                    null,
+                    state.description(),
+                    tags,
+                    value,
+                    one -> state.countIn(one.lag())));
+        }
+        return meters;
     }
 
     private List<Meter> ofDisk(Tags tags, AtomicReference<Disk> value) {

@@ -6,8 +6,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.Table;
 import io.keptlog.cli.terminal.Terminal;
+import io.keptlog.domain.claims.JobState;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.StringJoiner;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -22,6 +24,9 @@ final class GroupText {
     private static final Table BLOCKED = new Table("MESSAGE", "KEY", "DELIVERIES", "REASON");
     static final Table JOBS = new Table("MESSAGE", "STATE", "KEY", "DELIVERIES", "DUE", "REASON");
     private static final Table KEYS = new Table("MESSAGE", "KEY", "WAITING");
+    /** The table of partitions shows these states. The others are counted in a line below it. */
+    private static final Set<JobState> IN_THE_TABLE = Set.of(JobState.RUNNING, JobState.RETRYING);
+
     private static final String NONE = "-";
     private static final int KEY_SHOWN_CHARS = 60;
 
@@ -115,9 +120,10 @@ final class GroupText {
                 text.add("Partition " + safe(one.path("partition_id")) + ": " + safe(one.path("hindrance")));
             }
         }
-        String parked = Stream.of("scheduled", "held", "dead")
-                .filter(state -> group.path(state).asLong(0) > 0)
-                .map(state -> safe(group.path(state)) + " " + state)
+        String parked = Stream.of(JobState.values())
+                .filter(state -> !IN_THE_TABLE.contains(state)
+                        && group.path(state.countMember()).asLong(0) > 0)
+                .map(state -> safe(group.path(state.countMember())) + " " + state.wireName())
                 .collect(Collectors.joining(", "));
         if (!parked.isEmpty()) {
             text.add("\nJobs: " + parked + ". 'keptlog group jobs' lists them.");

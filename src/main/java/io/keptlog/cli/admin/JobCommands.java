@@ -7,19 +7,23 @@ import io.keptlog.cli.terminal.Output;
 import io.keptlog.client.internal.JobCalls;
 import io.keptlog.client.internal.Retry;
 import io.keptlog.client.internal.ServerRefused;
+import io.keptlog.domain.claims.JobState;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.net.HttpURLConnection;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.TypeConversionException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 
@@ -32,20 +36,28 @@ final class JobCommands {
 
     private JobCommands() {}
 
-    enum State {
-        running,
-        retrying,
-        scheduled,
-        held,
-        dead
+    /** The values of {@code --state}. */
+    static final class States implements Iterable<String>, ITypeConverter<JobState> {
+        @Override
+        public Iterator<String> iterator() {
+            return JobState.WIRE_NAMES.iterator();
+        }
+
+        @Override
+        public JobState convert(String text) {
+            return JobState.parse(text)
+                    .orElseThrow(() -> new TypeConversionException("it must be " + JobState.choices() + "."));
+        }
     }
 
     static final class Filter {
         @Option(
                 names = "--state",
                 paramLabel = "STATE",
-                description = "The jobs in this state: running, retrying, scheduled, held or dead.")
-        private @Nullable State state;
+                converter = States.class,
+                completionCandidates = States.class,
+                description = "The jobs in this state: ${COMPLETION-CANDIDATES}.")
+        private @Nullable JobState state;
 
         @Option(names = "--key", paramLabel = "KEY", description = "Only those with this key.")
         private @Nullable String key;
@@ -55,7 +67,7 @@ final class JobCommands {
 
         Map<String, Object> members() throws Misuse {
             Map<String, Object> members = new HashMap<>();
-            put(members, "state", state == null ? null : state.name());
+            put(members, "state", state == null ? null : state.wireName());
             put(members, "key", key);
             put(members, "reason", reason);
             return members;

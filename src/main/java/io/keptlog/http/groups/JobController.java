@@ -30,7 +30,6 @@ import io.swagger.v3.oas.annotations.Operation;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
-import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
 import java.util.Set;
@@ -261,11 +260,7 @@ public class JobController {
     private static @Nullable JobState state(@Nullable String text) {
         return text == null
                 ? null
-                : Arrays.stream(JobState.values())
-                        .filter(state -> state.name().equalsIgnoreCase(text.strip()))
-                        .findAny()
-                        .orElseThrow(
-                                () -> invalid(STATE, "'state' must be running, retrying, scheduled, held or dead."));
+                : JobState.parse(text).orElseThrow(() -> invalid(STATE, "'state' must be " + JobState.choices() + "."));
     }
 
     private static KeptlogException invalid(String field, String reason) {
