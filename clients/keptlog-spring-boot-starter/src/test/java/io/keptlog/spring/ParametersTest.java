@@ -7,16 +7,20 @@ import io.keptlog.client.Event;
 import io.keptlog.client.Message;
 import jakarta.validation.Valid;
 import jakarta.validation.constraints.NotBlank;
+import jakarta.validation.constraints.NotNull;
 import jakarta.validation.constraints.Positive;
 import jakarta.validation.constraints.Size;
 import java.time.Instant;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import org.aopalliance.intercept.MethodInterceptor;
 import org.junit.jupiter.api.Test;
+import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.messaging.MessageHeaders;
 import org.springframework.messaging.handler.annotation.DestinationVariable;
@@ -148,6 +152,26 @@ class ParametersTest extends WithTopic {
             assertThat(reasons(1))
                     .containsExactly(
                             "The event is not valid: [1].country must not be blank; tenant size must be between 0 and 4.");
+        });
+    }
+
+    static class Proxied {
+        @KeptlogListener(stream = "shop", topic = "${topic}", group = "g", batch = "true")
+        void on(@Payload(required = false) @Valid @NotNull List<Order> orders, @Header List<@NotBlank String> tenant) {}
+    }
+
+    @Test
+    void aListenerBehindAProxyIsValidatedAndABatchMayHaveEmptyPayloads() {
+        createGroup(Map.of());
+        var proxy = new ProxyFactory(new Proxied());
+        proxy.addAdvice((MethodInterceptor) call -> seen.add(call.getArguments()[0]));
+        send(
+                template.toMessage(VALID).withHeader("tenant", " "),
+                Message.of(new byte[0]).withHeader("tenant", "a"));
+
+        with(proxy.getProxy()).run(context -> {
+            assertThat(take(seen, 1)).containsExactly(Collections.singletonList(null));
+            assertThat(reasons(1)).containsExactly("The event is not valid: tenant must not be blank.");
         });
     }
 
