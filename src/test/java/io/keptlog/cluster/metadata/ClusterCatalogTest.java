@@ -245,8 +245,13 @@ class ClusterCatalogTest {
         int kind = random.nextInt(20);
         if (kind < 3) {
             String session = UserEntry.newSession(0);
-            catalog.change(s -> new CatalogChange.SessionRevoked(session, NEVER_EXPIRES));
-            revoked.put(session, catalog.state().users().get(0).generation());
+            // The state after the change may already have another broker's new password.
+            int[] generation = new int[1];
+            catalog.change(s -> {
+                generation[0] = s.users().get(0).generation();
+                return new CatalogChange.SessionRevoked(session, NEVER_EXPIRES);
+            });
+            revoked.put(session, generation[0]);
         } else if (kind == 3) {
             catalog.change(s -> new CatalogChange.PasswordChanged(0, name, null));
         } else if (kind == 4) {
