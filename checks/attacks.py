@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Attacks a small server (a heap of 400 MB) in every way that docs/security.md claims to withstand.
+"""Attacks a small server (a heap of 400 MB) in every way that docs/reference/limits.md claims to withstand.
 
   checks/attacks.py             all attacks
   checks/attacks.py 2 14        these

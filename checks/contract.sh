@@ -33,8 +33,8 @@ clients() {
     PATH="$(dirname "$(command -v "$java")"):$PATH"
     "$out/venv/bin/openapi-generator-cli" generate -g python -i openapi.yaml -o "$out/client" --additional-properties=packageName=keptlog_client
     "$out/venv/bin/pip" install -q --disable-pip-version-check "$out/client"
-    # The command of docs/api.md, as it stands there.
-    eval "$(sed -n 's|^target/contract/venv/bin/openapi-generator-cli |"$out/venv/bin/openapi-generator-cli" |p' docs/api.md)"
+    # The command of docs/reference/api.md, as it stands there.
+    eval "$(sed -n 's|^target/contract/venv/bin/openapi-generator-cli |"$out/venv/bin/openapi-generator-cli" |p' docs/reference/api.md)"
     mvn -q -B -ntp -f "$out/java-client/pom.xml" -Dmaven.test.skip=true package
 }
 if [ "$what" != fuzz ]; then

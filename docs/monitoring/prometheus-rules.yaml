@@ -8,7 +8,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: a partition or journal is fenced or damaged and accepts no writes"
-          description: "Log in and call GET /actuator/health to see which. The next start verifies a fenced partition; a damaged one needs repair (docs/operating.md, Commands). In a cluster, it may also wait for more bookies (docs/cluster.md, E, Qw and Qa)."
+          description: "Log in and call GET /actuator/health to see which. The next start verifies a fenced partition; a damaged one needs repair (docs/troubleshooting.md, A partition is damaged). In a cluster, it may also wait for more bookies (docs/concepts/cluster.md, E, Qw and Qa)."
       - alert: KeptlogSegmentDamaged
         expr: increase(keptlog_scrub_damaged_total[1h]) > 0
         labels: {severity: critical}
@@ -21,33 +21,33 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: the server or its cluster cannot commit to the archive"
-          description: "The loss of the disk, or of the cluster, would cost everything since the last commit, and retention waits. GET /durability says why (docs/backup.md, Watching it)."
+          description: "The loss of the disk, or of the cluster, would cost everything since the last commit, and retention waits. GET /durability says why (docs/troubleshooting.md, The archive fails or is behind)."
       - alert: KeptlogArchiveBehind
         expr: keptlog_archive_behind_seconds > 300
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: the archive is {{ $value | humanizeDuration }} behind"
-          description: "The store, the network or keptlog.archive.rate is slower than the writes (docs/backup.md, Watching it)."
+          description: "The store, the network or keptlog.archive.rate is slower than the writes (docs/troubleshooting.md, The archive fails or is behind)."
       - alert: KeptlogArchiveDoesNotProtect
         expr: keptlog_archive_protects == 0
         for: 20m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: the archive would not bring the messages back"
-          description: "The first upload is not complete, objects are damaged, or it is on the same device. GET /durability says which (docs/backup.md, Watching it)."
+          description: "The first upload is not complete, objects are damaged, or it is on the same device. GET /durability says which (docs/troubleshooting.md, The archive fails or is behind)."
       - alert: KeptlogArchiveHasHoles
         expr: keptlog_archive_holes > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: retention has deleted messages before they were archived"
-          description: "The server's disk, or that of a bookie, was nearly full while the archive was behind. GET /durability names the offsets (docs/backup.md, Watching it)."
+          description: "The server's disk, or that of a bookie, was nearly full while the archive was behind. GET /durability names the offsets (docs/troubleshooting.md, The archive fails or is behind)."
       - alert: KeptlogArchiveDamaged
         expr: max_over_time(keptlog_archive_damaged_objects[1h]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: objects of the archive were missing or damaged"
-          description: "The server uploads them again. Look for a lifecycle rule or a failing disk, and run 'keptlog archive verify' (docs/backup.md, Watching it)."
+          description: "The server uploads them again. Look for a lifecycle rule or a failing disk, and run 'keptlog archive verify' (docs/troubleshooting.md, The archive fails or is behind)."
       # 15 days suit the default of keptlog.archive.verify-every. The gauge is 0 until the first pass has ended, which may take a day.
       - alert: KeptlogArchiveNotVerified
         expr: time() - keptlog_archive_verified_timestamp_seconds > 14 * 86400
@@ -55,14 +55,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: the archive has not been read back intact for too long"
-          description: "Nobody knows whether it can be restored. GET /durability says why the verification fails; if it is only slow, raise keptlog.archive.verify-rate (docs/stores.md, When an object cannot be read)."
+          description: "Nobody knows whether it can be restored. GET /durability says why the verification fails; if it is only slow, raise keptlog.archive.verify-rate (docs/reference/stores.md, When an object cannot be read)."
       - alert: KeptlogStandbyBehind
         expr: keptlog_standby_behind_seconds > 300
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: the standby is {{ $value | humanizeDuration }} behind the archive"
-          description: "A take-over would have to fetch the rest first. If keptlog_standby_failing is 1, the standby's output says why (docs/backup.md, A standby)."
+          description: "A take-over would have to fetch the rest first. If keptlog_standby_failing is 1, the standby's output says why (docs/reference/archive.md, A standby)."
       - alert: KeptlogNoSpace
         expr: increase(keptlog_no_space_total[5m]) > 0
         labels: {severity: critical}
@@ -117,7 +117,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: more than one 5xx error per second"
-          description: "The server's log has the reasons, and GET /actuator/health shows what is wrong now (docs/operating.md, When something is wrong)."
+          description: "The server's log has the reasons, and GET /actuator/health shows what is wrong now (docs/troubleshooting.md, Disk and data)."
 
   # Each broker of a cluster counts its own partitions, so these rules combine the instances of a job.
   - name: keptlog-consumers
@@ -130,35 +130,35 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: {{ $labels.group }}{{ $labels.consumer }} on {{ $labels.stream }}/{{ $labels.topic }} falls further behind, now by {{ $value }} messages"
-          description: "Its oldest message has waited for more than 5 minutes. Check that its workers run, or add some. For a group with a delay, raise this rule's 300 s above it (docs/claims.md, Seeing a group)."
+          description: "Its oldest message has waited for more than 5 minutes. Check that its workers run, or add some. For a group with a delay, raise this rule's 300 s above it (docs/reference/claims.md, Seeing a group)."
       - alert: KeptlogGroupPaused
         expr: max by (job, stream, topic, group) (keptlog_group_paused) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }} is paused"
-          description: "GET of the group shows a pause_reason if it has paused itself after many dead letters. Remove the cause, then set its option paused to false (docs/claims.md, Dead letters)."
+          description: "GET of the group shows a pause_reason if it has paused itself after many dead letters. Remove the cause, then set its option paused to false (docs/failed-jobs.md)."
       - alert: KeptlogGroupBlocked
         expr: sum by (job, stream, topic, group) (keptlog_group_blocked_messages) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }} has dead letters that block: {{ $value }}"
-          description: "GET of the group lists them, and says why if they cannot be moved to its dead letter topic. Retry or skip each (docs/claims.md, Dead letters)."
+          description: "GET of the group lists them, and says why if they cannot be moved to its dead letter topic. Retry or skip each (docs/failed-jobs.md)."
       - alert: KeptlogGroupHasDeadLetters
         expr: sum by (job, stream, topic, group) (keptlog_group_dead_messages - keptlog_group_blocked_messages) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }} has moved dead letters that nobody has retried or skipped: {{ $value }}"
-          description: "keptlog group jobs lists them with their reasons. Remove the cause, then retry or skip them before retention deletes their copies (docs/claims.md, Dead letters)."
+          description: "keptlog group jobs lists them with their reasons. Remove the cause, then retry or skip them before retention deletes their copies (docs/failed-jobs.md)."
       - alert: KeptlogGroupHindered
         expr: max by (job, stream, topic, group) (keptlog_group_hindered) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }} is at a limit, or cannot move its dead letters"
-          description: "The hindrance in GET of the group says which, and which group has the most memory. Retry or skip that group's jobs, or give the server a larger heap (docs/claims.md, Limits)."
+          description: "The hindrance in GET of the group says which, and which group has the most memory. Retry or skip that group's jobs, or give the server a larger heap (docs/reference/claims.md, Limits)."
       - alert: KeptlogConsumerHoldsBackRetention
         expr: max by (job, stream, topic, group, consumer) (keptlog_consumer_holds_back_retention) == 1
         for: 15m
@@ -177,55 +177,55 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }}: stream {{ $labels.stream }} has too few writable bookies for a new ledger; missing: {{ $value }}"
-          description: "Ledgers in use accept writes until they are full or another bookie fails; after that, writes get 503. Start bookies, in other racks if racks are enforced, or reduce the stream's ensemble_size (docs/cluster.md, E, Qw and Qa)."
+          description: "Ledgers in use accept writes until they are full or another bookie fails; after that, writes get 503. Start bookies, in other racks if racks are enforced, or reduce the stream's ensemble_size (docs/concepts/cluster.md, E, Qw and Qa)."
       - alert: KeptlogUnderReplicatedLedgers
         expr: max by (job) (keptlog_under_replicated_ledgers) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: copies of ledgers have been missing for more than 15 minutes: {{ $value }}"
-          description: "Check that AutoRecovery runs and that there are enough writable bookies for new copies. GET /bookies shows which bookies the copies were on. Don't stop another bookie until this is over (docs/cluster.md, Runbooks)."
+          description: "Check that AutoRecovery runs and that there are enough writable bookies for new copies. GET /bookies shows which bookies the copies were on. Don't stop another bookie until this is over (docs/reference/runbooks.md)."
       - alert: KeptlogBelowWriteQuorum
         expr: sum by (job, stream) (keptlog_stream_below_write_quorum_messages) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: stream {{ $labels.stream }} has messages with fewer copies than the write quorum: {{ $value }}"
-          description: "Bring missing bookies back. If the alert stays, call POST .../replication/repair for the stream's partitions, or set its option guarantee_write_quorum so that brokers do this by themselves (docs/cluster.md, How many copies there really are)."
+          description: "Bring missing bookies back. If the alert stays, call POST .../replication/repair for the stream's partitions, or set its option guarantee_write_quorum so that brokers do this by themselves (docs/reference/cluster.md, How many copies there really are)."
       - alert: KeptlogBelowAckQuorum
         expr: sum by (job, stream) (keptlog_stream_below_ack_quorum_messages) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }}: stream {{ $labels.stream }} has messages with fewer reachable copies than the ack quorum: {{ $value }}"
-          description: "Losing one more bookie may lose messages. Bring the missing bookies back with their disks, and don't stop or replace any other (docs/cluster.md, How many copies there really are)."
+          description: "Losing one more bookie may lose messages. Bring the missing bookies back with their disks, and don't stop or replace any other (docs/reference/cluster.md, How many copies there really are)."
       - alert: KeptlogMessagesLost
         expr: sum by (job, stream) (keptlog_stream_lost_messages) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }}: stream {{ $labels.stream }} has messages of which no bookie has a good copy: {{ $value }}"
-          description: "GET .../replication shows the offsets. If the disk of a former bookie still exists, start that bookie again (docs/cluster.md, How many copies there really are)."
+          description: "GET .../replication shows the offsets. If the disk of a former bookie still exists, start that bookie again (docs/reference/cluster.md, How many copies there really are)."
       - alert: KeptlogBookieDown
         expr: min by (job, bookie) (keptlog_bookie_status) == -1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: bookie {{ $labels.bookie }} is down, and ledgers miss its copies"
-          description: "Start it again. If its disk is lost, start a new bookie, and AutoRecovery recreates the copies (docs/cluster.md, Runbooks)."
+          description: "Start it again. If its disk is lost, start a new bookie, and AutoRecovery recreates the copies (docs/reference/runbooks.md)."
       - alert: KeptlogBookieSilent
         expr: min by (job, bookie) (keptlog_bookie_answers) == 0 unless min by (job, bookie) (keptlog_bookie_status) == -1
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: bookie {{ $labels.bookie }} is registered, but does not answer every broker"
-          description: "It is frozen or overloaded, or a broker cannot reach its admin port (httpServerEnabled=true). Restart a frozen bookie: until then, entries for it fill the brokers' memory (docs/cluster.md, All bookies at a glance)."
+          description: "It is frozen or overloaded, or a broker cannot reach its admin port (httpServerEnabled=true). Restart a frozen bookie: until then, entries for it fill the brokers' memory (docs/reference/cluster.md, All bookies at a glance)."
       - alert: KeptlogBookieReadOnly
         expr: min by (job, bookie) (keptlog_bookie_status) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: bookie {{ $labels.bookie }} is read-only and takes no new messages"
-          description: "Usually its disk is full or fails; its log has the reason. It becomes writable again by itself when there is space, unless somebody made it read-only (docs/cluster.md, All bookies at a glance)."
+          description: "Usually its disk is full or fails; its log has the reason. It becomes writable again by itself when there is space, unless somebody made it read-only (docs/reference/cluster.md, All bookies at a glance)."
       - alert: KeptlogBookieNearlyFull
         expr: max by (job, bookie) (keptlog_bookie_disk_used_ratio) > 0.85
         for: 10m
@@ -239,28 +239,28 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: bookie {{ $labels.bookie }} is slow, at {{ $value | humanizeDuration }} for an fsync or an entry"
-          description: "GET /bookies shows the streams that wait for it (decides_for). Check its disks, and that the journal has one of its own (docs/cluster.md, All bookies at a glance)."
+          description: "GET /bookies shows the streams that wait for it (decides_for). Check its disks, and that the journal has one of its own (docs/reference/cluster.md, All bookies at a glance)."
       - alert: KeptlogBookieOneDisk
         expr: max by (job, bookie) (keptlog_bookie_journal_shares_disk) == 1
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: bookie {{ $labels.bookie }} has its journal and its ledgers on one disk"
-          description: "Every acknowledgement waits for an fsync of the journal, and writing ledgers delays it. Give the journal a disk of its own (docs/cluster.md, Monitoring)."
+          description: "Every acknowledgement waits for an fsync of the journal, and writing ledgers delays it. Give the journal a disk of its own (docs/reference/cluster.md, Monitoring)."
       - alert: KeptlogBrokerWithoutSession
         expr: keptlog_cluster_session == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: the broker has no session with the metadata store"
-          description: "It serves no reads, and other brokers take its partitions. Check ZooKeeper and the network between them. If all brokers report this, ZooKeeper is down (docs/cluster.md, When something fails)."
+          description: "It serves no reads, and other brokers take its partitions. Check ZooKeeper and the network between them. If all brokers report this, ZooKeeper is down (docs/reference/cluster.md, When something fails)."
       - alert: KeptlogPartitionsWithoutOwner
         expr: max by (job) (keptlog_cluster_partitions) - sum by (job) (keptlog_partitions * on (job, instance) keptlog_cluster_session) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }}: partitions that no broker serves: {{ $value }}"
-          description: "GET /actuator/health shows damaged partitions, and the brokers' logs say why others cannot be opened. The alert also fires if Prometheus cannot reach one of the brokers (docs/cluster.md, When something fails)."
+          description: "GET /actuator/health shows damaged partitions, and the brokers' logs say why others cannot be opened. The alert also fires if Prometheus cannot reach one of the brokers (docs/reference/cluster.md, When something fails)."
       - alert: KeptlogPendingBytesNearLimit
         expr: max_over_time(keptlog_cluster_pending_bytes[1m]) / keptlog_cluster_pending_limit_bytes > 0.3
         for: 2m

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the product's terms mean, a sentence or two each. docs/durability.md has the whole story.
+// What the product's terms mean, a sentence or two each. docs/concepts/receipts.md has the whole story.
 
 export const POLICIES = {
   replicated: {

@@ -30,22 +30,25 @@ class DocumentedBlocksTest {
     private static final Map<String, String> RUN_WHOLE = Map.ofEntries(
             Map.entry("README.md", "system/ReadmeTourIT"),
             Map.entry("docs/start.md", "system/ReadmeTourIT"),
-            Map.entry("docs/api.md", "system/DocumentedCommandsIT"),
+            Map.entry("docs/reference/api.md", "system/DocumentedCommandsIT"),
             Map.entry("docs/backup.md", "archive/LostDiskIT"),
             Map.entry("docs/claims.md", "system/DocumentedCommandsIT"),
-            Map.entry("docs/command-line.md", "system/DocumentedCommandsIT"),
+            Map.entry("docs/reference/command-line.md", "system/DocumentedCommandsIT"),
             Map.entry("docs/events.md", "system/DocumentedCommandsIT"),
+            Map.entry("docs/failed-jobs.md", "system/DocumentedCommandsIT"),
+            Map.entry("docs/webhooks.md", "system/DocumentedCommandsIT"),
+            Map.entry("docs/work.md", "system/DocumentedCommandsIT"),
             Map.entry("docs/live.md", "system/DocumentedCommandsIT"),
             Map.entry("docs/migration.md", "system/DocumentedCommandsIT"),
             Map.entry("docs/moving.md", "archive/MoveIT"),
             Map.entry("docs/recurring.md", "http/RecurringJobsTest"),
-            Map.entry("docs/senders.md", "http/SendersTest"),
+            Map.entry("docs/reference/senders.md", "http/SendersTest"),
             Map.entry("examples/README.md", "system/ExamplesIT"));
 
     /** Bash blocks that are run one by one: the document, the heading above, the test. */
     private static final Map<String, String> RUN_BY_HEADING = Map.of(
-            "docs/operating.md, Commands", "system/CommandsIT",
-            "docs/operating.md, Measuring", "system/DocumentedCommandsIT");
+            "docs/reference/server.md, Commands", "system/CommandsIT",
+            "docs/reference/server.md, Measuring", "system/DocumentedCommandsIT");
 
     /** Lines of sh blocks: the document, how the line begins, and the file that runs it, or why nothing does. */
     private static final List<Line> LINES = List.of(
@@ -82,7 +85,7 @@ class DocumentedBlocksTest {
                     "checks/starter.py",
                     "installs the jar that is already built, and the libraries with their tests"),
             new Line(
-                    "docs/api.md",
+                    "docs/reference/api.md",
                     "target/contract/venv/bin/openapi-generator-cli generate -g java",
                     "checks/contract.sh",
                     ""),
@@ -95,35 +98,40 @@ class DocumentedBlocksTest {
             new Line("docs/operating.md", "--server.ssl.bundle", "src/test/java/io/keptlog/system/TlsIT.java", ""),
             new Line("docs/operating.md", "openssl req ", "src/test/java/io/keptlog/system/TlsIT.java", ""),
             new Line(
-                    "docs/operating.md",
+                    "docs/troubleshooting.md",
                     "curl ",
                     "src/test/java/io/keptlog/system/DocumentedCommandsIT.java",
                     "/snapshot"),
-            new Line("docs/security.md", "mvn -Psbom -DskipTests package", ".ci/run", ""),
+            new Line("docs/reference/security.md", "mvn -Psbom -DskipTests package", ".ci/run", ""),
             new Line(
-                    "docs/security.md",
+                    "docs/reference/security.md",
                     "unzip -p target/keptlog.jar",
                     "src/test/java/io/keptlog/system/PartsListIT.java",
                     "reads the same entry of the jar"),
-            new Line("docs/security.md", "osv-scanner ", "", "the scanner needs its own database of vulnerabilities"),
-            new Line("docs/cluster.md", "export KEPTLOG_ROOT_USERNAME", "", "a setting of the next line"),
+            new Line(
+                    "docs/reference/security.md",
+                    "osv-scanner ",
+                    "",
+                    "the scanner needs its own database of vulnerabilities"),
+            new Line("docs/cluster.md", "export KEPTLOG_", "checks/runbooks.py", ""),
+            new Line("docs/cluster.md", "java -Xmx1g ", "checks/runbooks.py", ""),
             new Line(
                     "docs/cluster.md",
                     "java -jar target/keptlog.jar dev-cluster",
                     "src/test/java/io/keptlog/cluster/ClusterProcesses.java",
                     "with other sizes, so that a small machine bears it"),
             new Line(
-                    "docs/cluster.md",
+                    "docs/reference/runbooks.md",
                     "cp -r /var/lib/zookeeper/version-2",
                     "checks/runbooks.py",
                     "with the directories of its own machines"),
             new Line(
-                    "docs/cluster.md",
+                    "docs/reference/cluster.md",
                     "pulsar-admin ",
                     "",
                     "needs Pulsar; ClusterHttpTest makes the request that it sends"),
             new Line(
-                    "docs/cluster.md",
+                    "docs/reference/cluster.md",
                     "curl ",
                     "",
                     "needs a bookie at that address; ClusterHttpTest makes the request for its own"));
@@ -135,8 +143,10 @@ class DocumentedBlocksTest {
     @TestFactory
     Stream<DynamicTest> everyCommandOfADocumentIsRunByATest() throws IOException {
         List<Path> documents = new ArrayList<>(List.of(Path.of("README.md"), Path.of("examples/README.md")));
-        try (Stream<Path> files = Files.list(Path.of("docs"))) {
-            files.filter(file -> file.toString().endsWith(".md")).sorted().forEach(documents::add);
+        try (Stream<Path> files = Files.walk(Path.of("docs"))) {
+            files.filter(file -> file.toString().endsWith(".md") && !file.startsWith("docs/adr"))
+                    .sorted()
+                    .forEach(documents::add);
         }
         return documents.stream()
                 .map(document -> DynamicTest.dynamicTest(document.toString(), () -> assertThat(untested(document))

@@ -2,7 +2,7 @@
 /**
  * The second place of a server or a cluster. {@link io.keptlog.archive.Archiver} runs in the server, or in the one broker that
  * {@link io.keptlog.archive.BrokerArchive} chooses; the commands use {@code restore} and
- * {@link io.keptlog.archive.ArchiveCheck}. docs/backup.md says what it promises.
+ * {@link io.keptlog.archive.ArchiveCheck}. docs/reference/archive.md says what it promises.
  */
 @NullMarked
 package io.keptlog.archive;

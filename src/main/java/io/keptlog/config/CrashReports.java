@@ -52,7 +52,7 @@ final class CrashReports {
         crashes.addAll(collect(Path.of("/tmp/hs_err_pid%p.log")));
         for (Crash crash : crashes) {
             LOG.warn(
-                    "The Java runtime crashed in an earlier run: time={} report={} frame=\"{}\". See Crash reports in docs/operating.md.",
+                    "The Java runtime crashed in an earlier run: time={} report={} frame=\"{}\". See Crash reports in docs/reference/server.md.",
                     crash.time(),
                     crash.report(),
                     crash.frame());

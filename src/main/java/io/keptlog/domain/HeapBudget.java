@@ -3,7 +3,7 @@ package io.keptlog.domain;
 
 /**
  * Divides the heap between everything that clients can make the server hold, so that all limits can be reached at once without an OutOfMemoryError.
- * No other part of the server asks how large the heap is. The table in docs/operating.md shows the result.
+ * No other part of the server asks how large the heap is. The table in docs/reference/server.md shows the result.
  *
  * @param broker whether the server is a broker of a cluster
  */

@@ -340,7 +340,9 @@ class CommandsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"docs/start.md", "docs/command-line.md", "docs/operating.md", "docs/cluster.md"})
+    @ValueSource(
+            strings = {"docs/start.md", "docs/reference/command-line.md", "docs/reference/server.md", "docs/cluster.md"
+            })
     void theCommandsInTheDocumentsExistWithTheirOptions(String document) throws IOException {
         Pattern block = Pattern.compile("```(?:bash|sh)\n(.*?)```", Pattern.DOTALL);
         Pattern call = Pattern.compile("keptlog(?:\\.jar)? ([a-z][^|)>\n]*)");

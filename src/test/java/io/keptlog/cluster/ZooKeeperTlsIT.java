@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A broker reaches ZooKeeper over TLS with the settings of docs/cluster.md. The bookie uses the other port. */
+/** A broker reaches ZooKeeper over TLS with the settings of docs/reference/cluster.md. The bookie uses the other port. */
 @Tag("long")
 class ZooKeeperTlsIT {
     @TempDir

@@ -25,11 +25,11 @@ import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.web.server.LocalServerPort;
 import tools.jackson.databind.JsonNode;
 
-/** Other projects' programs send events, set up as docs/senders.md shows. Only the port and the path of a log file differ. */
+/** Other projects' programs send events, set up as docs/reference/senders.md shows. Only the port and the path of a log file differ. */
 @ServerTest
 @Tag("long")
 class SendersTest {
-    private static final Path DOCUMENT = Path.of("docs/senders.md");
+    private static final Path DOCUMENT = Path.of("docs/reference/senders.md");
     private static final Path PYTHON = Path.of("target/senders/bin/python").toAbsolutePath();
     private static final Path SYSLOG_NG = Path.of("/usr/sbin/syslog-ng");
     private static final String SECRET = "whsec_" + Client.base64("the secret of the sender");

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** The commands of docs/operating.md, taken from it and run with the unpacked jar on the data directory of a killed server that was damaged. */
+/** The commands of docs/reference/server.md, taken from it and run with the unpacked jar on the data directory of a killed server that was damaged. */
 @Tag("long")
 class CommandsIT {
     private static final Pattern BLOCK = Pattern.compile("## Commands.*?```bash\n(.*?)```", Pattern.DOTALL);
@@ -36,7 +36,7 @@ class CommandsIT {
     }
 
     private static List<String> documented() throws IOException {
-        var block = BLOCK.matcher(Files.readString(Path.of("docs/operating.md")));
+        var block = BLOCK.matcher(Files.readString(Path.of("docs/reference/server.md")));
         assertThat(block.find()).isTrue();
         return block.group(1)
                 .lines()

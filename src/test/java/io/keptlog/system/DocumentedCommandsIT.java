@@ -3,6 +3,7 @@ package io.keptlog.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.PastedCommands;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
@@ -60,8 +61,10 @@ class DocumentedCommandsIT {
     @Test
     void theCommandLineSendsReadsAndExplains() throws Exception {
         long lines = Files.readString(Path.of("README.md")).lines().count()
-                + Files.readString(Path.of("docs/command-line.md")).lines().count();
-        assertThat(seen("docs/command-line.md"))
+                + Files.readString(Path.of("docs/reference/command-line.md"))
+                        .lines()
+                        .count();
+        assertThat(seen("docs/reference/command-line.md"))
                 .contains("durability persisted, consumer_offset_durability replicated.")
                 .contains(
                         "3 messages stored in garden/weather partition 0, offsets 0 to 2: persisted, in stable storage")
@@ -73,7 +76,7 @@ class DocumentedCommandsIT {
 
     @Test
     void theApiDoesWhatItsExamplesSay() throws Exception {
-        String seen = seen("docs/api.md");
+        String seen = seen("docs/reference/api.md");
         assertThat(seen)
                 .contains("{\"token\": (shown once)")
                 .contains("\"stored_in\":\"stable_storage\"")
@@ -96,8 +99,25 @@ class DocumentedCommandsIT {
     }
 
     @Test
-    void aWorkerOfThreeLinesGetsItsJobsAndARejectedOneBecomesADeadLetter() throws Exception {
-        assertThat(seen("docs/claims.md")).containsOnlyOnce("billing order 1");
+    void aWorkerOfThreeLinesGetsItsJobs() throws Exception {
+        assertThat(seen("docs/claims.md")).containsOnlyOnce("billing order 2");
+    }
+
+    @Test
+    void aCommandFinishesOneJobAndRejectsAnother() throws Exception {
+        assertThat(seen("docs/work.md")).containsOnlyOnce("anna@example.org");
+    }
+
+    @Test
+    void aDeadLetterIsFoundAndRunsAgain() throws Exception {
+        assertThat(seen("docs/failed-jobs.md")).contains("1 rejected", "1 done");
+    }
+
+    @Test
+    void aRepeatedWebhookIsStoredOnce() throws Exception {
+        seen("docs/webhooks.md");
+        assertThat(server.client().readAll(Client.topic("hooks", "payments"), 0))
+                .hasSize(1);
     }
 
     @Test
@@ -113,24 +133,24 @@ class DocumentedCommandsIT {
         assertThat(seen("docs/events.md")).contains("try 2: 200");
     }
 
-    /** What ends only when somebody ends it is read up to its first heartbeat, and must still be running then. */
+    /** What ends only when somebody ends it is read up to its first event, and must still be running then. */
     @Test
     void readingLiveShowsWhatIsThereAndWhatComes() throws Exception {
         String commands = PastedCommands.of(Path.of("docs/live.md"));
         assertThat(commands).contains("\ncurl -sS --fail-with-body -N ");
-        String limited = "limited() { exec 3< <(exec timeout 120 \"$@\"); sed -u /next_offset/q <&3; kill $!; }\n"
+        String limited = "limited() { exec 3< <(exec timeout 120 \"$@\"); sed -u /hello/q <&3; kill $!; }\n"
                 + commands.replace("\ncurl -sS --fail-with-body -N ", "\nlimited curl -sS --fail-with-body -N ");
         Shell.Outcome outcome = PastedCommands.run("docs/live.md", limited, directory, server);
         assertThat(outcome.exitCode()).as(outcome.output()).isZero();
         assertThat(PastedCommands.requireShown(Path.of("docs/live.md"), outcome.output()))
-                .contains("\"count\":1,")
+                .contains("\"cursor\":")
                 .doesNotContain("\"reason\":");
     }
 
     /** Shorter than people measure. */
     @Test
     void aServerIsMeasuredAndTwoMeasurementsAreCompared() throws Exception {
-        String document = Files.readString(Path.of("docs/operating.md"));
+        String document = Files.readString(Path.of("docs/reference/server.md"));
         Matcher block = Pattern.compile("## Measuring.*?```bash\n(.*?)```", Pattern.DOTALL)
                 .matcher(document);
         assertThat(block.find()).isTrue();
@@ -138,7 +158,7 @@ class DocumentedCommandsIT {
                 .replaceAll(" --duration \\S+", "")
                 .replace("bench --", "bench --url http://127.0.0.1:3000 --warm-up 0 --duration 1 --");
         Shell.Outcome outcome =
-                PastedCommands.run("docs/operating.md", UnpackedJar.inScript(commands), directory, server);
+                PastedCommands.run("docs/reference/server.md", UnpackedJar.inScript(commands), directory, server);
         assertThat(outcome.exitCode()).as(outcome.output()).isZero();
         assertThat(outcome.output()).contains("end-to-end").contains("persisted");
         assertThat(directory.resolve("after.json")).isNotEmptyFile();
@@ -146,11 +166,11 @@ class DocumentedCommandsIT {
 
     @Test
     void aSnapshotForAReportIsAFile() throws Exception {
-        String command = PastedCommands.single(Path.of("docs/operating.md")).stream()
+        String command = PastedCommands.single(Path.of("docs/troubleshooting.md")).stream()
                 .filter(line -> line.contains("/snapshot"))
                 .findFirst()
                 .orElseThrow();
-        Shell.Outcome outcome = PastedCommands.run("docs/operating.md", command, directory, server);
+        Shell.Outcome outcome = PastedCommands.run("docs/troubleshooting.md", command, directory, server);
         assertThat(outcome.exitCode()).as(outcome.output()).isZero();
         try (Stream<Path> files = Files.list(directory)) {
             Path zip = files.filter(file -> file.toString().endsWith(".zip"))

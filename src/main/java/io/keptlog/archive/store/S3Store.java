@@ -240,7 +240,7 @@ final class S3Store implements ObjectStore {
                         .deleteMarker();
                 if (Boolean.TRUE.equals(onlyHidden) && !warnedOfVersions.getAndSet(true)) {
                     LOG.warn("The archive's bucket keeps versions, so deleted objects take space until a lifecycle rule"
-                            + " expires noncurrent versions (docs/stores.md).");
+                            + " expires noncurrent versions (docs/reference/stores.md).");
                 }
             } catch (NoSuchKeyException gone) {
                 // AWS answers 204 for a key that it does not have; some other stores answer 404.

@@ -49,7 +49,7 @@ public final class SharedSecrets {
                         throw new KeptlogException(
                                 ErrorCode.INVALID_CONFIGURATION,
                                 "The secrets of this cluster in ZooKeeper belong to a ZooKeeper user, but this broker is not connected as that user."
-                                        + " Give all brokers the same login (docs/cluster.md, Security).");
+                                        + " Give all brokers the same login (docs/reference/cluster.md, Security).");
                     } catch (KeeperException | InterruptedException e) {
                         throw new CompletionException(e);
                     }
@@ -101,7 +101,7 @@ public final class SharedSecrets {
         } catch (KeeperException.InvalidACLException e) {
             LOG.warn(
                     "This broker is not logged in to ZooKeeper, so everybody who reaches ZooKeeper can read the key that signs tokens."
-                            + " docs/cluster.md (Security) says how to protect it.");
+                            + " docs/reference/cluster.md (Security) says how to protect it.");
             return false;
         }
     }

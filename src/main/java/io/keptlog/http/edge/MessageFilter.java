@@ -19,7 +19,7 @@ import org.springframework.web.servlet.HandlerMapping;
 /**
  * Takes produce, poll and claims, which are nearly all requests, straight to their controller. It runs before all other filters and applies the same
  * checks in the same order: the path, the origin, the caller, and whether there is room. What it leaves out is what Spring adds around them
- * (docs/performance.md). All other requests, and paths that the firewall refuses, go on to the other filters.
+ * (docs/reference/performance.md). All other requests, and paths that the firewall refuses, go on to the other filters.
  */
 final class MessageFilter extends HttpFilter {
     private final PathFirewall firewall = new PathFirewall();

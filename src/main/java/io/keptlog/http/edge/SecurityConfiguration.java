@@ -46,7 +46,7 @@ import org.springframework.security.web.util.matcher.RequestMatcher;
  * {@link AccessControl}. There are no HTTP sessions and no cookies, so CSRF tokens are not needed.
  *
  * <p>The filters are listed one by one, because those that Spring's builder adds cost more than the authentication itself
- * (docs/performance.md).
+ * (docs/reference/performance.md).
  */
 @Configuration(proxyBeanMethods = false)
 class SecurityConfiguration {
@@ -78,12 +78,12 @@ class SecurityConfiguration {
     };
 
     /**
-     * Message data is never shown as a page, and the headers for pages would slow down produce and poll by a tenth (docs/performance.md).
+     * Message data is never shown as a page, and the headers for pages would slow down produce and poll by a tenth (docs/reference/performance.md).
      */
     private static final RequestMatcher MAY_BE_A_PAGE =
             request -> !request.getRequestURI().startsWith("/streams/");
 
-    /** Tracing each filter costs more than all filters together (docs/performance.md). */
+    /** Tracing each filter costs more than all filters together (docs/reference/performance.md). */
     @Bean
     SecurityObservationSettings securityObservationSettings() {
         return SecurityObservationSettings.noObservations();
