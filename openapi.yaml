@@ -3108,7 +3108,8 @@ paths:
     post:
       description: "Needs poll_messages; if the group has options, manage_topic. Sets\
         \ its offset in every partition, and ends its open claims. After an error,\
-        \ repeat it: some partitions may have moved."
+        \ repeat it: some partitions may have moved. A warning counts the events that\
+        \ are scheduled for later and that it passes."
       operationId: resetConsumerGroup
       parameters:
       - example: orders
@@ -6808,7 +6809,8 @@ components:
             $ref: "#/components/schemas/OptionText"
           description: "order (key, partition or none), start (first, now or a time),\
             \ lease, backoff, backoff_max, max_deliveries, dead_letter_topic, on_dead_letter\
-            \ (block or skip), delay, paused, pause_after. Durations need a unit."
+            \ (block or skip), delay, paused, pause_after, keep_scheduled, queue.\
+            \ Durations need a unit."
           example:
             lease: 1m
             max_deliveries: 5
@@ -7699,6 +7701,12 @@ components:
         partition_id:
           type: integer
           format: int32
+        retention_hold:
+          type:
+          - string
+          - "null"
+          description: "What the group keeps here beyond the topic's limits, and how\
+            \ to free that space; otherwise null."
         retrying:
           type: integer
           format: int64
@@ -7713,6 +7721,10 @@ components:
           - "null"
           format: int64
           description: "The last offset with no unfinished message before it, or null."
+        waits_for_delay:
+          type: boolean
+          description: "Whether messages wait for the group's delay, and not for a\
+            \ later time of their own."
     GroupReply:
       type: object
       description: "A consumer group. Clients cannot join a group over HTTP, so it\
@@ -8733,6 +8745,21 @@ components:
     ResetGroup:
       type: object
       properties:
+        dry_run:
+          type:
+          - boolean
+          - "null"
+          description: "Changes nothing, and only sends the warning that the reset\
+            \ would."
+          example: false
+        keep_scheduled:
+          type:
+          - boolean
+          - "null"
+          description: "Whether events that were sent before that time, and scheduled\
+            \ for after it, still run. True needs manage_topic, and sets the options\
+            \ start and keep_scheduled. Absent means as the group's option says."
+          example: false
         to:
           type:
           - string
@@ -9375,8 +9402,8 @@ components:
             $ref: "#/components/schemas/OptionText"
           description: "order (key, partition or none), start (first, now or a time),\
             \ lease, backoff, backoff_max, max_deliveries, dead_letter_topic, on_dead_letter\
-            \ (block or skip), delay, paused, pause_after. Durations need a unit.\
-            \ Null returns an option to its default."
+            \ (block or skip), delay, paused, pause_after, keep_scheduled, queue.\
+            \ Durations need a unit. Null returns an option to its default."
           example:
             paused: false
         reset:

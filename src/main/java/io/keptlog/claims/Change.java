@@ -3,6 +3,7 @@ package io.keptlog.claims;
 
 import io.keptlog.domain.claims.DeadLetterCopy;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 
 /** The events in a group's journal, each of which changes its {@link ClaimState}. They hold results, not differences, so applying one twice does no harm. */
 sealed interface Change {
@@ -75,6 +76,24 @@ sealed interface Change {
      */
     record Guard(long leaseMillis, String bootId) implements Change {
         static final Guard NONE = new Guard(0, "");
+    }
+
+    /**
+     * The group has started before its real start, to find the events that were scheduled there. It passes all other messages, and misses none that are gone.
+     *
+     * @param offset the real start
+     * @param micros the time that it stands for, or 0 for the first message
+     * @param keepsScheduled whether an event counts that was appended before that time, and is due after it
+     */
+    record Start(long offset, long micros, boolean keepsScheduled) implements Change {
+        static final Start NONE = new Start(0, 0, false);
+
+        boolean takes(long messageOffset, long appendMicros, long deliverAtMillis) {
+            return messageOffset >= offset
+                    || (deliverAtMillis > 0
+                            && (appendMicros >= micros
+                                    || (keepsScheduled && TimeUnit.MILLISECONDS.toMicros(deliverAtMillis) > micros)));
+        }
     }
 
     record Counts(long deadLetters, int consecutiveDead, long lost) implements Change {}

@@ -31,6 +31,7 @@ import java.util.List;
  * 12 moved      offsets, and for each the topic, partition, incarnation and offset of its copy
  * 13 totals     done, failed
  * 14 leased     offsets, deliveries, mark (4 bytes), user, lease
+ * 15 start    offset, time in microseconds, whether scheduled events are kept
  * </pre>
  */
 final class ChangeCodec {
@@ -47,6 +48,7 @@ final class ChangeCodec {
     private static final int MOVED = 12;
     private static final int TOTALS = 13;
     private static final int LEASED = 14;
+    private static final int START = 15;
     private static final int BUFFER_BYTES = 128;
     private static final List<Status> STATUSES = List.of(Status.ENDED, Status.OPEN, Status.PREFETCHED);
 
@@ -149,6 +151,12 @@ final class ChangeCodec {
                     out.writeUInt64NoTag(copy.offset());
                 }
             }
+            case Change.Start c -> {
+                out.writeUInt32NoTag(START);
+                out.writeUInt64NoTag(c.offset());
+                out.writeUInt64NoTag(c.micros());
+                out.writeBoolNoTag(c.keepsScheduled());
+            }
             case Change.Totals c -> {
                 out.writeUInt32NoTag(TOTALS);
                 out.writeUInt64NoTag(c.done());
@@ -230,6 +238,7 @@ final class ChangeCodec {
             case DUE -> new Change.Due(in.readUInt64());
             case UNREAD -> new Change.Unread(in.readUInt64(), in.readUInt64());
             case MOVED -> moved(in);
+            case START -> new Change.Start(in.readUInt64(), in.readUInt64(), in.readBool());
             case TOTALS -> new Change.Totals(in.readUInt64(), in.readUInt64());
             default -> throw new IOException("unknown type of change " + type);
         };

@@ -98,7 +98,17 @@ final class ClaimMachine {
     boolean isCompatible(GroupOptions other, boolean jobsFormat) {
         return other.order() == options.order()
                 && other.startMicros() == options.startMicros()
+                && other.keepScheduled() == options.keepScheduled()
                 && jobsFormat == changes.jobsFormat();
+    }
+
+    /** A waiting job cannot be handed out now. It comes again later, and no delivery counts. */
+    void putOff(Job waiting, long delayMillis, String reason) {
+        int mark = waiting.mark == 0 ? Job.BY_OPERATOR : waiting.mark;
+        transitions.apply(
+                List.of(waiting),
+                job -> new Change.Transition(
+                        OffsetRanges.NONE, Phase.WAITING, job.deliveries, job.alone, mark, delayMillis, reason));
     }
 
     /** Sets the time, wakes the jobs whose time has come, and ends the claims whose lease has run out. Their jobs come again at once, one to a claim. */

@@ -31,6 +31,7 @@ final class ClaimState {
     private Guard guard = Guard.NONE;
     private Counts counts = new Counts(0, 0, 0);
     private Totals totals = new Totals(0, 0);
+    private Change.Start start = Change.Start.NONE;
     private long delayMillis;
     private boolean clockSetBack;
 
@@ -94,6 +95,10 @@ final class ClaimState {
         return counts;
     }
 
+    Change.Start start() {
+        return start;
+    }
+
     Totals totals() {
         return totals;
     }
@@ -143,6 +148,7 @@ final class ClaimState {
             case Guard c -> guard = c;
             case Counts c -> counts = c;
             case Totals c -> totals = c;
+            case Change.Start c -> start = c;
             case Change.Read c -> JobCodec.unpack(c.jobs()).forEach(window::read);
             case Change.Due c -> {
                 int expiredLeases = window.wake(c.wallMillis());
@@ -209,6 +215,9 @@ final class ClaimState {
     List<Change> snapshotBesidesPages() {
         var changes = new ArrayList<Change>(
                 List.of(guard, counts, totals, new Change.Unread(window.endOffset(), delayMillis)));
+        if (start.offset() > window.startOffset()) {
+            changes.add(start);
+        }
         claims.all().forEach(changes::add);
         return changes;
     }

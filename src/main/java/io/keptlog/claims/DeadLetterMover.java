@@ -141,7 +141,12 @@ final class DeadLetterMover {
 
     private void checkCopies(DeadLetterCopy.Partition place, long oldest, Deadline asking, Deadline deadline) {
         long firstKept;
+        long firstOriginal;
         try {
+            long first = partition.log().status().firstOffset();
+            // A retried job that was carried needs no copy. One that was not is found out when it is picked.
+            firstOriginal =
+                    first == 0 || partition.hasCarryLog(partition.catalog().latest()) ? 0 : first;
             firstKept = asking.passed()
                     ? 0
                     : environment.actions().get().firstKeptCopy(partition.ref().streamId(), place);
@@ -154,8 +159,7 @@ final class DeadLetterMover {
             some = executor.step(
                             Caller.SERVER,
                             deadline,
-                            machine -> machine.intake.copiesMissing(
-                                    place, firstKept, partition.log().status().firstOffset()))
+                            machine -> machine.intake.copiesMissing(place, firstKept, firstOriginal))
                     .result();
         }
         if (lost > 0 && partition.require().options().queue() == null) {

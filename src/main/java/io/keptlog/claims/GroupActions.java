@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.Progress.DeadLetter;
+import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.carry.CarryLog;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
- * What a group needs from the services above it: writing to its dead letter topic, and pausing itself in the catalog. Every call may wait for a disk or for other
+ * What a group needs from the services above it: writing to its dead letter topic, finding messages whose segments are deleted, and pausing itself in the catalog. Every call may wait for a disk or for other
  * brokers, and is repeated after a failure.
  */
 public interface GroupActions {
@@ -25,6 +30,17 @@ public interface GroupActions {
 
     /** The offset of the oldest message that this partition of a dead letter topic has; {@link Long#MAX_VALUE} if it was deleted or purged. */
     long firstKeptCopy(int streamId, DeadLetterCopy.Partition place);
+
+    /** What retention has carried out of the partition up to now; null if it never has. */
+    @Nullable
+    CarryLog carryLog(PartitionSpec partition);
+
+    /**
+     * Reads the messages of these jobs, wherever they are, and returns where some are missing.
+     *
+     * @param offsets ascending
+     */
+    List<Gap> missing(PartitionLog log, long[] offsets, Map<Long, DeadLetterCopy> copies);
 
     void pause(TopicEntry topic, GroupEntry group, String reason);
 }

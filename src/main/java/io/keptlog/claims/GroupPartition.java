@@ -54,6 +54,10 @@ record GroupPartition(PartitionLog log, int groupId, Catalog catalog) {
         return topic == null || entry == null ? null : new Group(topic, entry);
     }
 
+    boolean hasCarryLog(CatalogState state) {
+        return state.findCarryLog(log.spec()) != null;
+    }
+
     ClaimMemory.Owner memoryOwner() {
         return new ClaimMemory.Owner(ref().streamId(), ref().topicId(), groupId);
     }

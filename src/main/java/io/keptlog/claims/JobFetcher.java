@@ -7,13 +7,19 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.carry.CarryLog;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,8 +40,16 @@ final class JobFetcher {
 
     private final PartitionLog log;
     private final int groupId;
+    private final Supplier<GroupActions> actions;
+    private final DeletedJobs deleted;
+    /** Why the last read has failed, if damage was the cause. */
+    private @Nullable String damage;
 
-    JobFetcher(PartitionLog log, int groupId) {
+    private long damagedOffset;
+
+    JobFetcher(PartitionLog log, int groupId, Supplier<GroupActions> actions) {
+        this.actions = actions;
+        this.deleted = new DeletedJobs(log, actions);
         this.log = log;
         this.groupId = groupId;
     }
@@ -53,8 +67,11 @@ final class JobFetcher {
             return List.of();
         }
         var turn = Deadline.inMillis(CALL_MAX_MILLIS);
-        Window.Pick pick = pickUndeleted(machine, wanted);
-        for (int fetches = 0; !pick.full() && (pick.jobs().isEmpty() || fetches < FETCHES_TO_FILL_MAX); fetches++) {
+        Set<Long> readable = new HashSet<>();
+        Window.Pick pick = pickReadable(machine, wanted, readable, turn);
+        for (int fetches = 0;
+                pick != null && !pick.full() && (pick.jobs().isEmpty() || fetches < FETCHES_TO_FILL_MAX);
+                fetches++) {
             if (pick.jobs().isEmpty() && fetches > 0 && (fetches >= CALL_FETCHES_MAX || turn.passed())) {
                 return null;
             }
@@ -71,9 +88,9 @@ final class JobFetcher {
                 // The claim that needs the unreadable messages gets the error.
                 break;
             }
-            pick = pickUndeleted(machine, wanted);
+            pick = pickReadable(machine, wanted, readable, turn);
         }
-        return pick.jobs();
+        return pick == null ? null : pick.jobs();
     }
 
     /** Reads ahead for an operator's call. Returns whether it must be called again. */
@@ -87,35 +104,40 @@ final class JobFetcher {
         return true;
     }
 
-    /** Picks jobs, and counts those as lost whose messages were deleted after they had entered the window. */
-    private Window.Pick pickUndeleted(ClaimMachine machine, Window.PickRequest wanted) {
+    /** Picks only jobs whose messages can be read. Null if the time has run out while it passed others. */
+    private Window.@Nullable Pick pickReadable(
+            ClaimMachine machine, Window.PickRequest wanted, Set<Long> readable, Deadline turn) {
         Window.Pick pick = machine.pick(wanted);
-        for (Job deleted = firstDeleted(pick); deleted != null; deleted = firstDeleted(pick)) {
-            List<Slice.Gap> gone;
-            try (Slice slice = log.read(deleted.offset, 1, 1, Visibility.TOPIC)) {
-                Slice.Gap gap = slice.gap();
-                gone = gap == null ? List.of() : machine.intake.waitingBefore(gap);
+        while (!deleted.check(machine, pick.jobs(), readable, gap -> logLoss(machine.intake.gone(gap), gap))) {
+            if (turn.passed()) {
+                return null;
             }
-            if (gone.isEmpty()) {
-                break;
-            }
-            gone.forEach(gap -> missing(machine, gap));
             pick = machine.pick(wanted);
         }
         return pick;
     }
 
-    private @Nullable Job firstDeleted(Window.Pick pick) {
-        for (Job job : pick.jobs()) {
-            if (job.copy == null) {
-                return job.offset < log.status().firstOffset() ? job : null;
-            }
+    /** Null unless damage keeps jobs of the group from running. */
+    @Nullable
+    String hindrance(ClaimMachine machine) {
+        Window window = machine.state().window;
+        if (damage != null && machine.intake.nextOffset() == damagedOffset) {
+            return "The group cannot read beyond offset " + damagedOffset + ". " + damage;
         }
-        return null;
+        // A claim whose messages cannot be read is given back uncounted, and comes first again.
+        Job first = window.next(JobCategory.READY, 0);
+        String givenBack = first == null
+                        || !Job.isMark(first.mark)
+                        || first.offset < log.status().firstOffset()
+                ? null
+                : deleted.damageIn(window.all(JobCategory.ALL, first.offset)
+                        .limit(ClaimCall.MESSAGES_MAX)
+                        .filter(job -> job.mark == first.mark)
+                        .toList());
+        return givenBack != null ? "The next jobs cannot be read. " + givenBack : deleted.hindrance(window);
     }
 
-    private void missing(ClaimMachine machine, Slice.Gap gap) {
-        long lost = machine.intake.missing(gap);
+    private void logLoss(long lost, Slice.Gap gap) {
         if (lost > 0) {
             LOG.warn(
                     "Messages were gone before their group had finished them: partition={} group={} messages={} gap={}",
@@ -152,28 +174,83 @@ final class JobFetcher {
             return false;
         }
         long from = machine.intake.nextOffset();
-        var jobs = new ArrayList<Job>();
+        var found = new Found(machine, from);
         try (Slice slice = log.read(from, messages, FETCH_BYTES, Visibility.TOPIC)) {
             Slice.Gap gap = slice.gap();
+            CarryLog carry = gap == null ? null : actions.get().carryLog(log.spec());
+            if (gap != null && carry != null) {
+                found.addCarried(carry, gap);
+            } else {
+                found.addAll(slice);
+            }
+            damage = null;
+        } catch (KeptlogException e) {
+            damage = e.code() == ErrorCode.PARTITION_DAMAGED ? e.reason() : null;
+            damagedOffset = from;
+            throw e;
+        }
+        machine.intake.pass(found.passed.build().toArray());
+        machine.intake.add(found.jobs);
+        return machine.intake.nextOffset() > from;
+    }
+
+    /** What one read has found. */
+    private final class Found {
+        private final ClaimMachine machine;
+        private final List<Job> jobs = new ArrayList<>();
+        private final LongStream.Builder passed = LongStream.builder();
+        private long next;
+
+        Found(ClaimMachine machine, long fromOffset) {
+            this.machine = machine;
+            this.next = fromOffset;
+        }
+
+        void addAll(Slice slice) {
+            Slice.Gap gap = slice.gap();
             if (gap != null) {
-                missing(machine, gap);
+                logLoss(machine.intake.missing(gap), gap);
             }
             for (Slice.RecordRun run : slice.runs()) {
-                long appendMillis = TimeUnit.MICROSECONDS.toMillis(run.appendTimeMicros());
                 for (var message = new RecordReader(run); message.next(); ) {
-                    Job job = machine.intake.describe(
-                            message.offset(),
-                            hash(message.key()),
-                            message.payloadLength(),
-                            appendMillis,
-                            message.deliverAtMillis());
-                    if (job != null) {
-                        jobs.add(job);
-                    }
+                    add(message);
                 }
             }
         }
-        machine.intake.add(jobs);
-        return machine.intake.nextOffset() > from;
+
+        /** Takes one batch of those that were carried out of the gap. */
+        void addCarried(CarryLog carry, Slice.Gap gap) {
+            long end = carry.readSome(next, gap.toOffset(), offset -> true, message -> {
+                missingBefore(message.offset(), gap.reason());
+                add(message);
+                next++;
+            });
+            missingBefore(end, gap.reason());
+        }
+
+        private void missingBefore(long offset, Slice.Gap.Reason reason) {
+            if (next < offset) {
+                var gap = new Slice.Gap(next, offset, reason);
+                logLoss(machine.intake.missing(gap), gap);
+                next = offset;
+            }
+        }
+
+        private void add(RecordReader message) {
+            long deliverAtMillis = message.deliverAtMillis();
+            if (!machine.state().start().takes(message.offset(), message.timestampMicros(), deliverAtMillis)) {
+                passed.add(message.offset());
+                return;
+            }
+            Job job = machine.intake.describe(
+                    message.offset(),
+                    hash(message.key()),
+                    message.payloadLength(),
+                    TimeUnit.MICROSECONDS.toMillis(message.timestampMicros()),
+                    deliverAtMillis);
+            if (job != null) {
+                jobs.add(job);
+            }
+        }
     }
 }

@@ -7,7 +7,6 @@ import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.message.Slice.Gap;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -162,6 +161,13 @@ final class JobIntake {
         }
     }
 
+    /** These messages lie before the group's start; see {@link Change.Start}. */
+    void pass(long[] offsets) {
+        if (offsets.length > 0) {
+            changes.make(new Change.Finished(OffsetRanges.of(offsets)));
+        }
+    }
+
     // --- losses ---
 
     /**
@@ -170,6 +176,11 @@ final class JobIntake {
      * @return how many of them the group had not finished
      */
     long missing(Gap gap) {
+        long unseenFrom = Math.max(gap.fromOffset(), window.endOffset());
+        long beforeStart = Math.min(gap.toOffset(), state.start().offset());
+        if (unseenFrom < beforeStart) {
+            changes.make(new Change.Finished(new OffsetRanges(new long[] {unseenFrom, beforeStart})));
+        }
         long lost = Math.max(0, gap.toOffset() - Math.max(gap.fromOffset(), window.endOffset()));
         // A dead letter that was moved does not need its original.
         var bounds = LongStream.builder();
@@ -210,21 +221,26 @@ final class JobIntake {
         changes.make(new Counts(counts.deadLetters(), counts.consecutiveDead(), counts.lost() + count));
     }
 
-    /** The deleted ranges of waiting jobs before the end of the gap, or the first of them. Running jobs and dead letters are left out. */
-    List<Gap> waitingBefore(Gap gap) {
-        OffsetRanges gone = OffsetRanges.of(window.all(JobCategory.IN_PARTITION, 0)
+    /**
+     * The messages of these jobs are nowhere any more. The next claim tells its worker.
+     *
+     * @return how many of them the group had not finished
+     */
+    long gone(Gap gap) {
+        long lost = window.all(JobCategory.ALL, gap.fromOffset())
                 .takeWhile(job -> job.offset < gap.toOffset())
-                .filter(job -> job.phase != Phase.RUNNING && job.phase != Phase.DEAD)
-                .limit(AT_ONCE_MAX));
-        return IntStream.range(0, gone.ranges())
-                .mapToObj(range -> new Gap(gone.from(range), gone.to(range), gap.reason()))
-                .toList();
+                .count();
+        if (lost > 0) {
+            lose(new OffsetRanges(new long[] {gap.fromOffset(), gap.toOffset()}), lost);
+            report(gap);
+        }
+        return lost;
     }
 
     /**
      * A dead letter topic no longer has the copies before an offset. A retried job can do without while its original is there.
      *
-     * @param firstOriginal the first offset of the group's own partition
+     * @param firstOriginal no original is left before this offset
      * @return how many jobs were forgotten; more may follow unless it is 0
      */
     int copiesMissing(DeadLetterCopy.Partition place, long firstKept, long firstOriginal) {

@@ -13,6 +13,7 @@ import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.Progress;
 import io.keptlog.domain.claims.QueueCounts;
 import io.keptlog.domain.claims.Settled;
+import io.keptlog.domain.claims.Unfinished;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import java.util.List;
 import java.util.Objects;
@@ -56,11 +57,30 @@ final class OperatorCalls {
     }
 
     Progress inspect(Deadline deadline) {
-        return count(deadline, (machine, log) -> ProgressReport.of(machine, log, hindrance(machine)));
+        return count(deadline, (machine, log) -> ProgressReport.of(machine, log, firstKept(log), hindrance(machine)));
     }
 
     QueueCounts countMessages(Deadline deadline) {
-        return count(deadline, ProgressReport::ofQueue);
+        return count(deadline, (machine, log) -> ProgressReport.ofQueue(machine, log, firstKept(log)));
+    }
+
+    /** The jobs from this offset on have their messages. */
+    private long firstKept(LogStatus log) {
+        return partition.hasCarryLog(partition.catalog().state()) ? 0 : log.firstOffset();
+    }
+
+    Unfinished listUnfinished(ClaimCall.ListUnfinished call, Deadline deadline) {
+        boolean more = refresh(
+                Caller.READ_ONLY,
+                deadline,
+                machine -> machine.intake.nextOffset() < call.toOffset()
+                        && machine.intake.backlog() < COUNTED_BACKLOG_MAX
+                        && machine.intake.readingCanHelp()
+                        && limiter.hasRoomToReadAhead());
+        Step<Unfinished> step =
+                executor.step(Caller.READ_ONLY, deadline, machine -> UnfinishedJobs.list(machine, call, more));
+        executor.awaitLasting(step, deadline);
+        return step.result();
     }
 
     private <T> T count(Deadline deadline, BiFunction<ClaimMachine, LogStatus, T> report) {
@@ -77,7 +97,8 @@ final class OperatorCalls {
 
     /** Null if nothing keeps the group from getting on. */
     private @Nullable String hindrance(ClaimMachine machine) {
-        return Stream.of(deadLetters.failure(), machine.hindrance(), limiter.reason(machine))
+        return Stream.of(
+                        deadLetters.failure(), machine.hindrance(), fetcher.hindrance(machine), limiter.reason(machine))
                 .filter(Objects::nonNull)
                 .findFirst()
                 .orElse(null);

@@ -33,7 +33,7 @@ final class PartitionClaims {
         this.partition = new GroupPartition(log, groupId, environment.catalog());
         this.records = records;
         this.environment = environment;
-        var fetcher = new JobFetcher(log, groupId);
+        var fetcher = new JobFetcher(log, groupId, environment.actions());
         this.executor = new StepExecutor(partition, records, environment, memory);
         this.polls = new LongPolls(log, executor, fetcher, environment);
         this.deadLetters = new DeadLetterMover(partition, executor, polls, environment);
@@ -51,7 +51,9 @@ final class PartitionClaims {
 
     <R> R call(ClaimCall<R> call, Deadline deadline) {
         // Metrics and retention ask every group all the time, which must not keep an idle one in memory.
-        if (!(call instanceof ClaimCall.Inspect || call instanceof ClaimCall.OldestNeededCopy)) {
+        if (!(call instanceof ClaimCall.Inspect
+                || call instanceof ClaimCall.ListUnfinished
+                || call instanceof ClaimCall.OldestNeededCopy)) {
             usedAtMillis = environment.nowMillis();
         }
         Object reply =
@@ -67,6 +69,7 @@ final class PartitionClaims {
                     case ClaimCall.Inspect c -> operators.inspect(deadline);
                     case ClaimCall.CountMessages c -> operators.countMessages(deadline);
                     case ClaimCall.ListJobs c -> operators.list(c, deadline);
+                    case ClaimCall.ListUnfinished c -> operators.listUnfinished(c, deadline);
                     case ClaimCall.Decide c -> operators.decide(c, deadline);
                     case ClaimCall.Unblock c -> operators.unblock(c, deadline);
                     case ClaimCall.OldestNeededCopy c -> deadLetters.oldestNeededCopy(c.place(), deadline);

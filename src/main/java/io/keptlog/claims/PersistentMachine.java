@@ -11,9 +11,7 @@ import io.keptlog.storage.PartitionLog;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
-import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -38,6 +36,8 @@ final class PersistentMachine {
     final ClaimMachine machine;
     /** Whether this is only a view of a group that has never claimed, for counts and lists. It stores nothing. */
     final boolean readOnly;
+    /** That of the log when this was loaded. */
+    final long firstOffset;
 
     private final ClaimLog records;
     private Position position;
@@ -52,15 +52,14 @@ final class PersistentMachine {
     private boolean snapshotRequested;
     private long snapshotNotBeforeMillis;
 
-    /** @param jobsFormat as for {@link ClaimMachine}, like the boot id */
+    /** @param jobsFormat as for {@link ClaimMachine} */
     PersistentMachine(
             ClaimLog records,
             PartitionLog log,
             GroupOptions options,
             boolean jobsFormat,
             boolean readOnly,
-            @Nullable String bootId,
-            RandomGenerator random,
+            ClaimEnvironment environment,
             Now now) {
         this.records = records;
         this.readOnly = readOnly;
@@ -69,8 +68,14 @@ final class PersistentMachine {
         writtenEnd = replay.end();
         List<ClaimRecord> found = replay.records();
         ClaimState state;
-        if (found.isEmpty()) {
-            state = new ClaimState(options.order(), start(log, options));
+        firstOffset = log.status().firstOffset();
+        Change.Start filter = Change.Start.NONE;
+        if (found.isEmpty() && position.offset() == ClaimRecord.NO_OFFSET) {
+            GroupStart.Beginning beginning = GroupStart.of(options, log, environment.actions());
+            state = new ClaimState(options.order(), beginning.offset());
+            filter = beginning.filter();
+        } else if (found.isEmpty()) {
+            state = new ClaimState(options.order(), position.offset() + 1);
         } else if (lacksPages(found)) {
             LOG.warn(
                     "The records of a group are incomplete, so all messages after its stored offset come again: partition={}",
@@ -80,7 +85,16 @@ final class PersistentMachine {
         } else {
             state = ClaimState.replay(found, options.order(), now);
         }
-        machine = new ClaimMachine(state, options, jobsFormat, bootId, random, now);
+        machine = new ClaimMachine(
+                state,
+                options,
+                jobsFormat,
+                environment.bootId(),
+                environment.random().get(),
+                now);
+        if (!filter.equals(Change.Start.NONE)) {
+            machine.changes.make(filter);
+        }
         if (!found.isEmpty()) {
             ClaimRecord last = found.getLast();
             keepFrom = last.keepFrom();
@@ -106,13 +120,6 @@ final class PersistentMachine {
         return pages > 0
                 && IntStream.rangeClosed(0, pages)
                         .anyMatch(i -> i == found.size() || found.get(i).number() != first + i);
-    }
-
-    private long start(PartitionLog log, GroupOptions options) {
-        if (position.offset() != ClaimRecord.NO_OFFSET) {
-            return position.offset() + 1;
-        }
-        return GroupStart.offset(options.startMicros(), log);
     }
 
     private static long bytes(List<ClaimRecord> some) {

@@ -34,7 +34,8 @@ enum Phase {
     boolean mayBecome(Phase next) {
         return switch (this) {
                 // A queue finds out at the next receive that a job has had its last delivery.
-            case WAITING -> next == RUNNING || next == DEAD;
+                // A job whose message is damaged is put off.
+            case WAITING -> next == RUNNING || next == DEAD || next == BACKOFF;
                 // A change of visibility leaves a job running.
             case RUNNING -> next == RUNNING || next == WAITING || next == BACKOFF || next == DEAD;
             case DEAD -> next == WAITING || next == MOVED;

@@ -14,8 +14,8 @@ final class ProgressReport {
 
     private ProgressReport() {}
 
-    static QueueCounts ofQueue(ClaimMachine machine, LogStatus log) {
-        Progress progress = of(machine, log, null);
+    static QueueCounts ofQueue(ClaimMachine machine, LogStatus log, long firstOffset) {
+        Progress progress = of(machine, log, firstOffset, null);
         int backingOff = machine.state().window.count(JobCategory.BACKOFF);
         return new QueueCounts(
                 Math.max(0, progress.lag() - progress.claimed() - progress.blocked() - backingOff),
@@ -23,13 +23,15 @@ final class ProgressReport {
                 Objects.requireNonNull(progress.jobs()).scheduled() + backingOff);
     }
 
-    /** @param hindrance as for {@link Progress} */
-    static Progress of(ClaimMachine machine, LogStatus log, @Nullable String hindrance) {
+    /**
+     * @param firstOffset the jobs before it have lost their messages
+     * @param hindrance as for {@link Progress}
+     */
+    static Progress of(ClaimMachine machine, LogStatus log, long firstOffset, @Nullable String hindrance) {
         ClaimState state = machine.state();
         Window window = state.window;
         JobIntake intake = machine.intake;
-        long firstOffset = log.firstOffset();
-        long unseenFrom = Math.max(firstOffset, window.endOffset());
+        long unseenFrom = Math.max(Math.max(log.firstOffset(), state.start().offset()), window.endOffset());
         long unseen = Math.max(0, log.visibleEnd() - unseenFrom);
         long delayed = intake.restIsDelayed() ? unseen + window.count(JobCategory.UNREAD) : 0;
         long deleted = window.startOffset() >= firstOffset
@@ -63,6 +65,16 @@ final class ProgressReport {
                         state.totals().done(),
                         state.totals().failed(),
                         hindrance == null ? 0 : 1),
-                oldest != null ? oldest.offset : intake.restIsDelayed() ? Long.MAX_VALUE : unseenFrom);
+                oldest != null ? oldest.offset : intake.restIsDelayed() ? Long.MAX_VALUE : unseenFrom,
+                delayed > 0 || comesWithinDelay(machine));
+    }
+
+    /** A job that waits for the group's delay is due within that time, or within two milliseconds more because of rounding. */
+    private static boolean comesWithinDelay(ClaimMachine machine) {
+        Window window = machine.state().window;
+        long delayMillis = machine.options().delayMillis();
+        return delayMillis > 0
+                && window.count(JobCategory.SCHEDULED) > 0
+                && window.nextDueMillis() <= machine.now().wallMillis() + delayMillis + 2;
     }
 }

@@ -148,7 +148,9 @@ final class StepExecutor {
             // A read-only view does not hold back retention, so it is rebuilt when its first messages are deleted.
             if (!loaded.readOnly
                     || (viewSuffices
-                            && loaded.machine.state().window.startOffset()
+                            && Math.max(
+                                            loaded.firstOffset,
+                                            loaded.machine.state().window.startOffset())
                                     >= partition.log().status().firstOffset())) {
                 return loaded;
             }
@@ -165,14 +167,7 @@ final class StepExecutor {
                     5);
         }
         loaded = new PersistentMachine(
-                records,
-                partition.log(),
-                group.options(),
-                jobsFormat,
-                viewSuffices && !hasRecords,
-                environment.bootId(),
-                environment.random().get(),
-                now);
+                records, partition.log(), group.options(), jobsFormat, viewSuffices && !hasRecords, environment, now);
         return loaded;
     }
 
@@ -208,6 +203,16 @@ final class StepExecutor {
     /** Waits until the step's record is as durable as the topic's consumer offsets must be. */
     Evidence await(Step<?> step, Deadline deadline) {
         return await(step.group.topic().options().consumerOffsetDurability(), step.written.end(), deadline);
+    }
+
+    /** Waits until no crash can take the step's state back. In a cluster, the ack quorum is all that acknowledgements have. */
+    void awaitLasting(Step<?> step, Deadline deadline) {
+        if (step.written.end() > records.syncTarget().persistedEnd()) {
+            await(
+                    environment.bootId() == null ? Durability.REPLICATED : Durability.PERSISTED,
+                    step.written.end(),
+                    deadline);
+        }
     }
 
     /** Waits until a lease that the step has granted may be told to its worker. */

@@ -109,7 +109,7 @@ public class FileStoreConfiguration {
         OpenFileLimit openFiles = OpenFileLimit.ofProcess();
         openFiles.checkPartitions(state.streams().values().stream()
                 .flatMap(stream -> stream.topics().values().stream())
-                .mapToInt(topic -> topic.partitions().size())
+                .mapToInt(topic -> topic.storedSpecs().size())
                 .sum());
         return LogManager.open(
                 environment,
@@ -119,7 +119,7 @@ public class FileStoreConfiguration {
                         state.streams().values().stream()
                                 .map(StreamEntry::topics)
                                 .flatMap(topics -> topics.values().stream())
-                                .map(TopicEntry::specs)
+                                .map(TopicEntry::storedSpecs)
                                 .flatMap(List::stream)
                                 .toList(),
                         List.copyOf(state.removals()),

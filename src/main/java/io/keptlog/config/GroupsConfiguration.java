@@ -8,6 +8,7 @@ import io.keptlog.service.groups.GroupReset;
 import io.keptlog.service.groups.JobService;
 import io.keptlog.service.groups.LagService;
 import io.keptlog.service.groups.PartitionLags;
+import io.keptlog.service.groups.ScheduledEvents;
 import io.keptlog.service.status.UsageSurvey;
 import io.keptlog.storage.file.DataDirectory;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -22,6 +23,7 @@ import org.springframework.context.annotation.Import;
     DeadLetterService.class,
     GroupReset.class,
     JobService.class,
+    ScheduledEvents.class,
     PartitionLags.class,
     LagService.class,
     UsageSurvey.class,

@@ -7,7 +7,6 @@ import io.keptlog.access.PasswordCheck;
 import io.keptlog.access.Pbkdf2Passwords;
 import io.keptlog.access.RootUser;
 import io.keptlog.access.Sessions;
-import io.keptlog.claims.ClaimRouter;
 import io.keptlog.config.ServerConfiguration.EdgeAndUsers;
 import io.keptlog.config.ServerLifecycle.LiveReadersLifecycle;
 import io.keptlog.domain.DiskProbeResult;
@@ -16,7 +15,6 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.HeapBudget;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PeriodicTask;
-import io.keptlog.domain.ServiceObserver;
 import io.keptlog.domain.StatsHistory;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
@@ -34,7 +32,7 @@ import io.keptlog.metrics.StatsSampler;
 import io.keptlog.metrics.StoreMeters;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.WaitingClients;
-import io.keptlog.service.archive.ArchiveService;
+import io.keptlog.service.carry.CarryCleaner;
 import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.catalog.DeletionWorker;
 import io.keptlog.service.catalog.PartitionCreator;
@@ -43,7 +41,6 @@ import io.keptlog.service.read.LiveReaders;
 import io.keptlog.service.read.OffsetService;
 import io.keptlog.service.read.PollService;
 import io.keptlog.service.retention.RetentionService;
-import io.keptlog.service.retention.RetriedCopies;
 import io.keptlog.service.send.ProduceService;
 import io.keptlog.service.status.ClientRegistry;
 import io.keptlog.service.status.ClusterService;
@@ -61,7 +58,6 @@ import io.keptlog.storage.Catalog;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLogs;
-import io.keptlog.storage.RecoveryReports;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.log.Scrubber;
 import io.keptlog.storage.tools.DiskProbe;
@@ -105,6 +101,7 @@ import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
     StoreMeters.class,
     ServiceMeters.class,
     OpenLogs.class,
+    RetentionConfiguration.class,
     CatalogService.class,
     ProduceService.class,
     PollService.class,
@@ -217,29 +214,6 @@ public class ServerConfiguration {
     @Bean(initMethod = "start")
     DeletionWorker deletionWorker(Catalog catalog, PartitionLogs logs, OffsetStore offsets) {
         return new DeletionWorker(catalog, logs, offsets);
-    }
-
-    @Bean(initMethod = "start")
-    RetentionService retentionService(
-            Catalog catalog,
-            OpenLogs openLogs,
-            OffsetStore offsets,
-            RecoveryReports reports,
-            ArchiveService archive,
-            ClaimRouter claims,
-            ServiceObserver observer,
-            InstantSource clock,
-            KeptlogProperties properties) {
-        return new RetentionService(
-                catalog,
-                openLogs,
-                offsets,
-                reports,
-                archive,
-                new RetriedCopies(catalog, claims)::oldestNeeded,
-                observer,
-                clock,
-                properties.retentionInterval());
     }
 
     // Messages and offsets
@@ -426,6 +400,7 @@ public class ServerConfiguration {
     ServerLifecycle storeLifecycle(
             Optional<Scrubber> scrubber,
             RetentionService retention,
+            CarryCleaner carryCleaner,
             DeletionWorker deletions,
             PartitionLogs logs,
             OffsetStore offsets,
@@ -433,6 +408,7 @@ public class ServerConfiguration {
         var background = new ArrayList<AutoCloseable>();
         scrubber.ifPresent(background::add);
         background.add(retention);
+        background.add(carryCleaner);
         background.add(deletions);
         return new ServerLifecycle(background, logs, offsets, catalog);
     }

@@ -9,7 +9,7 @@ import io.keptlog.domain.claims.JobCounts;
  * @param messages that can be read and that it has not finished
  * @param partitionsWithoutOffset there it is counted from where it would start
  * @param oldestAgeMillis since the append of the oldest of these messages
- * @param holdsBackRetention whether messages that are due for deletion are kept for it
+ * @param heldOffset the first message that is kept for it beyond the topic's limits, in the first partition that has one; else {@link #HOLDS_NOTHING}
  * @param complete false if a partition could not be asked in time, so that the other values may be too low
  */
 public record Lag(
@@ -23,10 +23,11 @@ public record Lag(
         long lost,
         long blocked,
         JobCounts jobs,
-        boolean holdsBackRetention,
+        long heldOffset,
         boolean complete) {
-    public static final Lag NONE = new Lag(0, 0, 0, 0, 0, 0, 0, 0, 0, JobCounts.NONE, false, true);
-    public static final Lag UNKNOWN = new Lag(0, 0, 0, 0, 0, 0, 0, 0, 0, JobCounts.NONE, false, false);
+    public static final long HOLDS_NOTHING = -1;
+    public static final Lag NONE = new Lag(0, 0, 0, 0, 0, 0, 0, 0, 0, JobCounts.NONE, HOLDS_NOTHING, true);
+    public static final Lag UNKNOWN = new Lag(0, 0, 0, 0, 0, 0, 0, 0, 0, JobCounts.NONE, HOLDS_NOTHING, false);
 
     private static final double MILLIS_PER_SECOND = 1_000;
 
@@ -42,8 +43,12 @@ public record Lag(
                 lost + other.lost,
                 blocked + other.blocked,
                 jobs.plus(other.jobs),
-                holdsBackRetention || other.holdsBackRetention,
+                holdsBackRetention() ? heldOffset : other.heldOffset,
                 complete && other.complete);
+    }
+
+    public boolean holdsBackRetention() {
+        return heldOffset != HOLDS_NOTHING;
     }
 
     public double seconds() {

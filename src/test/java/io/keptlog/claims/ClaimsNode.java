@@ -30,6 +30,8 @@ import io.keptlog.domain.claims.Settled;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.domain.message.Slice;
+import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
 import io.keptlog.durability.DurabilityStrategy.PersistedStrategy;
 import io.keptlog.durability.DurabilityStrategy.ReplicatedStrategy;
@@ -37,6 +39,7 @@ import io.keptlog.storage.InMemoryCatalog;
 import io.keptlog.storage.InMemoryPartitionLog;
 import io.keptlog.storage.InMemoryReports;
 import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.carry.CarryLog;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.SimulatedFiles;
 import io.keptlog.storage.journal.FileOffsetStore;
@@ -285,6 +288,29 @@ final class ClaimsNode implements AutoCloseable, GroupActions {
     @Override
     public long firstKeptCopy(int streamId, DeadLetterCopy.Partition place) {
         return firstKeptCopy;
+    }
+
+    @Override
+    public CarryLog carryLog(PartitionSpec partition) {
+        return null;
+    }
+
+    @Override
+    public List<Gap> missing(PartitionLog source, long[] jobs, Map<Long, DeadLetterCopy> ofJobs) {
+        var gaps = new ArrayList<Gap>();
+        for (long offset : jobs) {
+            try (Slice slice = source.read(offset, 1, 1, Durability.Visibility.TOPIC)) {
+                if (slice.gap() != null
+                        && (!ofJobs.containsKey(offset) || ofJobs.get(offset).offset() < firstKeptCopy)) {
+                    boolean goesOn = !gaps.isEmpty() && gaps.getLast().toOffset() == offset;
+                    gaps.add(new Gap(
+                            goesOn ? gaps.removeLast().fromOffset() : offset,
+                            offset + 1,
+                            slice.gap().reason()));
+                }
+            }
+        }
+        return gaps;
     }
 
     @Override

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service;
 
+import io.keptlog.claims.ClaimRouter;
+import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.ServiceObserver;
+import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.MessageBatch;
@@ -11,6 +15,9 @@ import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
 import io.keptlog.durability.DurabilityStrategy.PersistedStrategy;
 import io.keptlog.durability.DurabilityStrategy.ReplicatedStrategy;
 import io.keptlog.service.archive.ArchiveService;
+import io.keptlog.service.carry.Carrier;
+import io.keptlog.service.carry.Needs;
+import io.keptlog.service.carry.RetriedCopies;
 import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.catalog.CatalogService.TopicView;
 import io.keptlog.service.catalog.DeletionWorker;
@@ -77,10 +84,28 @@ public final class ServiceFixture {
             offsetStore,
             new InMemoryReports(),
             ArchiveService.NONE,
-            partition -> Long.MAX_VALUE,
+            carrier(ArchiveService.NONE),
             ServiceObserver.NONE,
             clock,
             Duration.ofHours(1));
+
+    /** For topics whose groups do not claim. */
+    public Carrier carrier(ArchiveService archive) {
+        var nobodyClaims = new ClaimRouter() {
+            @Override
+            public <R> R call(PartitionSpec partition, int groupId, ClaimCall<R> call, Deadline deadline) {
+                throw new AssertionError("a group that has never claimed was asked");
+            }
+        };
+        return new Carrier(
+                catalogStore,
+                openLogs,
+                new Needs(catalogStore, nobodyClaims, clock),
+                creator,
+                archive,
+                new RetriedCopies(catalogStore, nobodyClaims),
+                new BufferPool());
+    }
 
     public void passes(Duration time) {
         now.updateAndGet(t -> t.plus(time));

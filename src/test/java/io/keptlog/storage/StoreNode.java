@@ -103,7 +103,7 @@ public final class StoreNode implements AutoCloseable {
     public static List<PartitionSpec> specs(CatalogState state) {
         return state.streams().values().stream()
                 .flatMap(stream -> stream.topics().values().stream())
-                .flatMap(topic -> topic.specs().stream())
+                .flatMap(topic -> topic.storedSpecs().stream())
                 .toList();
     }
 

@@ -111,7 +111,7 @@ public interface Source {
     static List<PartitionSpec> partitions(CatalogState catalog) {
         return catalog.streams().values().stream()
                 .flatMap(stream -> stream.topics().values().stream())
-                .flatMap(topic -> topic.specs().stream())
+                .flatMap(topic -> topic.storedSpecs().stream())
                 .toList();
     }
 }

@@ -44,7 +44,7 @@ public final class GroupCommand {
     private static final String GROUPS = "/consumer-groups";
     private static final String OPTIONS =
             "order (key, partition or none), start, lease, backoff, backoff_max, max_deliveries,"
-                    + " dead_letter_topic, on_dead_letter (block or skip), delay, paused or pause_after. Durations need a unit.";
+                    + " dead_letter_topic, on_dead_letter (block or skip), delay, paused, pause_after, keep_scheduled or queue. Durations need a unit.";
 
     @Command(
             name = "list",
@@ -231,14 +231,36 @@ public final class GroupCommand {
         @Option(names = "--yes", description = "Confirm that messages are repeated or skipped.")
         private boolean sure;
 
+        @Option(
+                names = "--keep-scheduled",
+                description = "Still run the events that were sent before that time and scheduled for after it.")
+        private boolean keepScheduled;
+
+        @Option(
+                names = "--dry-run",
+                description = "Change nothing, and warn of the scheduled events that would not run.")
+        private boolean dryRun;
+
         @Override
         protected void run(ServerClient client) throws IOException, InterruptedException {
-            if (!sure) {
-                throw new Misuse(
-                        "Nothing was changed. Add --yes to reset " + title() + ", which repeats or skips messages.");
+            if (!sure && !dryRun) {
+                throw new Misuse("Nothing was changed. Add --yes to reset " + title()
+                        + ", which repeats or skips messages. --dry-run counts the scheduled ones.");
             }
-            change(client, "POST", "/reset", Map.of("to", to.replaceFirst(" ago$", "")));
-            output.printDone("reset", group, "Reset " + title() + " to " + to + ".");
+            Map<String, Object> body = new HashMap<>(Map.of("to", to.replaceFirst(" ago$", "")));
+            // An earlier server refuses these members.
+            if (keepScheduled) {
+                body.put("keep_scheduled", true);
+            }
+            if (dryRun) {
+                body.put("dry_run", true);
+            }
+            change(client, "POST", "/reset", body);
+            if (dryRun) {
+                output.printDone("checked", group, "Would reset " + title() + " to " + to + ".");
+            } else {
+                output.printDone("reset", group, "Reset " + title() + " to " + to + ".");
+            }
         }
     }
 

@@ -55,7 +55,10 @@ final class Backlog {
         // Messages that wait for the group's delay are work that is left. Those with a time of their own may be a year
         // ahead.
         boolean delayed = !group.at("/options/delay/value").asString("0s").equals("0s")
-                && group.path("scheduled").asLong(0) > 0;
+                && group.path("scheduled").asLong(0) > 0
+                // An earlier server does not tell the two apart.
+                && group.path("partitions").valueStream().anyMatch(one -> one.path("waits_for_delay")
+                        .asBoolean(true));
         if (delayed && group.path("paused").asBoolean()) {
             throw stuck(lag + group.path("scheduled").asLong(), "it is paused");
         }

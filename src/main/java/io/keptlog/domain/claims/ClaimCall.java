@@ -152,6 +152,18 @@ public sealed interface ClaimCall<R> {
         }
     }
 
+    /**
+     * Asks what the group still needs among these offsets. The reply is on stable storage.
+     *
+     * @param toOffset exclusive
+     */
+    record ListUnfinished(long fromOffset, long toOffset) implements ClaimCall<Unfinished> {
+        @Override
+        public Class<Unfinished> replyType() {
+            return Unfinished.class;
+        }
+    }
+
     record Inspect() implements ClaimCall<Progress> {
         @Override
         public Class<Progress> replyType() {

@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param pauseAfter the group pauses itself after this many dead letters in a row in one partition; 0 = never
  * @param explicit sorted keys of the options that a client set
  * @param queue null unless the group is a queue
+ * @param keepScheduled whether the group also gets the events before its start that are due after it
  */
 public record GroupOptions(
         Order order,
@@ -30,7 +31,8 @@ public record GroupOptions(
         @Nullable String pauseReason,
         int pauseAfter,
         Set<String> explicit,
-        @Nullable QueueEntry queue) {
+        @Nullable QueueEntry queue,
+        boolean keepScheduled) {
     public static final long FIRST = 0;
     public static final long LEASE_MIN_MILLIS = 1_000;
     public static final long LEASE_MAX_MILLIS = 3_600_000;
@@ -94,7 +96,8 @@ public record GroupOptions(
                 pauseReason,
                 pauseAfter,
                 explicit,
-                null);
+                null,
+                false);
     }
 
     /** Which messages must wait for earlier ones. */
@@ -145,6 +148,7 @@ public record GroupOptions(
                 newPauseReason,
                 pauseAfter,
                 explicit,
-                newQueue);
+                newQueue,
+                keepScheduled);
     }
 }

@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param hindrance why the group hands out no new messages here, or cannot move its dead letters; null if nothing hinders it
  * @param jobs null from a broker of an earlier release
  * @param oldestDue the oldest message of the lag, or an offset behind the log; null from such a broker
+ * @param delayed whether messages wait for the group's delay, and not for a later time of their own; null from such a broker
  */
 public record Progress(
         long nextOffset,
@@ -31,7 +32,13 @@ public record Progress(
         List<Blocking> blockingKeys,
         @Nullable String hindrance,
         @Nullable JobCounts jobs,
-        @Nullable Long oldestDue) {
+        @Nullable Long oldestDue,
+        @Nullable Boolean delayed) {
+
+    /** A broker of an earlier release cannot tell, and then all scheduled jobs count. */
+    public boolean waitsForDelay() {
+        return delayed != null ? delayed : jobs != null && jobs.scheduled() > 0;
+    }
 
     /** @param copy null unless it was moved and retried before */
     public record DeadLetter(long offset, int deliveries, String reason, @Nullable DeadLetterCopy copy) {}

@@ -151,6 +151,14 @@ class ClaimHandler {
             response.getOutputStream().flush();
             written = true;
             observer.claimed(claimed.grant().offsets().length);
+        } catch (KeptlogException e) {
+            if (e.code() != ErrorCode.PARTITION_NOT_FOUND || response.isCommitted()) {
+                throw e;
+            }
+            // A purge has taken the claim along with its messages.
+            response.resetBuffer();
+            response.setContentType(null);
+            response.setStatus(HttpServletResponse.SC_NO_CONTENT);
         } finally {
             if (!written) {
                 giveBack(wanted, claimed);

@@ -17,12 +17,14 @@ import io.keptlog.http.extras.StrictBody;
 import io.keptlog.http.groups.GroupReplies.AllGroupsReply;
 import io.keptlog.http.groups.GroupReplies.GroupDetailsReply;
 import io.keptlog.http.groups.GroupReplies.GroupReply;
+import io.keptlog.http.headers.Warning;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.service.groups.GroupOption;
 import io.keptlog.service.groups.GroupReset;
 import io.keptlog.service.groups.GroupService;
 import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.service.groups.LagService;
+import io.keptlog.service.groups.ScheduledEvents;
 import io.swagger.v3.oas.annotations.Operation;
 import io.swagger.v3.oas.annotations.media.Content;
 import io.swagger.v3.oas.annotations.media.Schema;
@@ -63,7 +65,7 @@ public class GroupController {
     private static final Extras.Known NO_PARAMETERS = new Extras.Known(Set.of(), List.of());
     private static final String OPTIONS =
             "order (key, partition or none), start (first, now or a time), lease, backoff, backoff_max, max_deliveries,"
-                    + " dead_letter_topic, on_dead_letter (block or skip), delay, paused, pause_after. Durations need a unit.";
+                    + " dead_letter_topic, on_dead_letter (block or skip), delay, paused, pause_after, keep_scheduled, queue. Durations need a unit.";
 
     private final GroupService groups;
     private final GroupReset resets;
@@ -119,15 +121,23 @@ public class GroupController {
             all.add(Setting.ofObject("options", "Use the member 'options'.", misplaced(options)));
             return all;
         });
-        return GroupDetailsReply.of(lags.details(
-                options.isEmpty()
-                        ? groups.create(at.stream(), at.topic(), request.name())
-                        : groups.create(
-                                at.stream(),
-                                at.topic(),
-                                request.name(),
-                                options,
-                                access.caller().userId())));
+        GroupView created = options.isEmpty()
+                ? groups.create(at.stream(), at.topic(), request.name())
+                : groups.create(
+                        at.stream(),
+                        at.topic(),
+                        request.name(),
+                        options,
+                        access.caller().userId());
+        warn(resets.passedAtStart(created), response);
+        return GroupDetailsReply.of(lags.details(created));
+    }
+
+    private static void warn(ScheduledEvents.Count dropped, HttpServletResponse response) {
+        String text = dropped.text();
+        if (text != null) {
+            Warning.SCHEDULED_DROPPED.add(response, text);
+        }
     }
 
     /** Options that a request may have put beside the member {@code options}. */
@@ -160,7 +170,9 @@ public class GroupController {
     @PutMapping(GROUP)
     @ResponseStatus(HttpStatus.NO_CONTENT)
     @ChecksExtras
-    void updateConsumerGroup(HttpServletRequest http, @PathVariable("group_id") String group) throws IOException {
+    void updateConsumerGroup(
+            HttpServletRequest http, HttpServletResponse response, @PathVariable("group_id") String group)
+            throws IOException {
         GroupName name = name(http, group, AccessControl::manageTopic);
         UpdateGroup request = StrictBody.read(
                 http, mapper, UpdateGroup.class, List.of("options", "reset"), () -> misplaced(Map.of()));
@@ -181,13 +193,16 @@ public class GroupController {
                     ErrorCode.INVALID_COMMAND, "The body names nothing to change; send 'options' or 'reset'.");
         }
         groups.update(name, options, reset, access.caller().userId());
+        if (options.containsKey(GroupOption.START.key())) {
+            warn(resets.passedAtStart(groups.get(name.stream(), name.topic(), name.group())), response);
+        }
     }
 
     @Operation(
             summary = "Move a group to the first message, to now or to a time",
             description =
                     "Needs poll_messages; if the group has options, manage_topic. Sets its offset in every partition, and ends its open claims."
-                            + " After an error, repeat it: some partitions may have moved.",
+                            + " After an error, repeat it: some partitions may have moved. A warning counts the events that are scheduled for later and that it passes.",
             requestBody =
                     @io.swagger.v3.oas.annotations.parameters.RequestBody(
                             required = true,
@@ -198,14 +213,24 @@ public class GroupController {
     @PostMapping(GROUP + "/reset")
     @ResponseStatus(HttpStatus.NO_CONTENT)
     @ChecksExtras
-    void resetConsumerGroup(HttpServletRequest http, @PathVariable("group_id") String group) throws IOException {
+    void resetConsumerGroup(
+            HttpServletRequest http, HttpServletResponse response, @PathVariable("group_id") String group)
+            throws IOException {
         GroupName name = name(http, group, AccessControl::pollMessages);
-        ResetGroup request = StrictBody.read(http, mapper, ResetGroup.class, List.of("to"), List::of);
+        ResetGroup request =
+                StrictBody.read(http, mapper, ResetGroup.class, List.of("to", "keep_scheduled", "dry_run"), List::of);
         Extras.refuseAll(http, NO_PARAMETERS);
-        resets.reset(
-                name,
-                Objects.requireNonNullElse(request.to(), ""),
-                access.caller().userId());
+        if (Objects.requireNonNullElse(request.keepScheduled(), false)) {
+            resources.topic(http, AccessControl::manageTopic);
+        }
+        warn(
+                resets.reset(
+                        name,
+                        Objects.requireNonNullElse(request.to(), ""),
+                        request.keepScheduled(),
+                        Objects.requireNonNullElse(request.dryRun(), false),
+                        access.caller().userId()),
+                response);
     }
 
     @Operation(
@@ -244,5 +269,17 @@ public class GroupController {
                             example = "first",
                             requiredMode = Schema.RequiredMode.REQUIRED)
                     @Nullable
-                    String to) {}
+                    String to,
+            @Schema(
+                            description =
+                                    "Whether events that were sent before that time, and scheduled for after it, still run. True needs manage_topic,"
+                                            + " and sets the options start and keep_scheduled. Absent means as the group's option says.",
+                            example = "false")
+                    @Nullable
+                    Boolean keepScheduled,
+            @Schema(
+                            description = "Changes nothing, and only sends the warning that the reset would.",
+                            example = "false")
+                    @Nullable
+                    Boolean dryRun) {}
 }

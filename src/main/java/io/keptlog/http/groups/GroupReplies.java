@@ -153,14 +153,24 @@ final class GroupReplies {
                                     "Why the group does not get on here, or why nothing is known; otherwise null.",
                             types = {"string", "null"})
                     @Nullable
-                    String hindrance) {
+                    String hindrance,
+            @Schema(
+                            description =
+                                    "What the group keeps here beyond the topic's limits, and how to free that space; otherwise null.",
+                            types = {"string", "null"})
+                    @Nullable
+                    String retentionHold,
+            @Schema(description = "Whether messages wait for the group's delay, and not for a later time of their own.")
+                    boolean waitsForDelay) {
         static GroupPartition of(Standing one) {
             return new GroupPartition(
                     one.partitionId(),
                     one.storedOffset(),
                     LagReply.of(one.lag()),
                     ClaimCounts.of(one.lag()),
-                    one.hindrance());
+                    one.hindrance(),
+                    one.holder() == null ? null : one.holder().text(),
+                    one.claims() != null && one.claims().waitsForDelay());
         }
     }
 

@@ -63,6 +63,8 @@ public enum Warning {
     DETAIL_NOT_KEPT(
             "The messages were released, but their detail was not kept: the disk is nearly full, or the release has no `offsets` and"
                     + " this server does not remember the claim."),
+    SCHEDULED_DROPPED(
+            "A group's `start` or reset passes events that are scheduled for later, so they will not run in this group. The reason says how many. `keep_scheduled` keeps them."),
     JOBS_HELD(
             "A retry chose held jobs, which cannot pass the earlier job of their key. Retry or skip that one, and they follow."),
     GROUP_PAUSED("Jobs were retried in a paused group. They come when the group is resumed.");

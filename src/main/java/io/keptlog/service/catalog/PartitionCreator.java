@@ -13,6 +13,7 @@ import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLogs;
+import java.io.UncheckedIOException;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -144,6 +145,10 @@ public final class PartitionCreator {
             if (e.code() != ErrorCode.PARTITION_NOT_FOUND || catalog.state().findCarryLog(partition) == null) {
                 throw e;
             }
+        } catch (UncheckedIOException e) {
+            LOG.warn("The carry log of partition {} cannot be created", ref, e);
+            throw KeptlogException.causedBy(
+                    e, ErrorCode.TRANSIENT_NOT_ACCEPTED, "The disk has refused the files for the waiting jobs.");
         }
     }
 

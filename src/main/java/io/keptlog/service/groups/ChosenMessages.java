@@ -40,13 +40,26 @@ public final class ChosenMessages {
         void visit(int index, RecordReader message) throws X;
     }
 
+    /** Another place where missing messages may be. */
+    interface Elsewhere<X extends Exception> {
+        /**
+         * @param from the index of the first chosen offset in the gap
+         * @param to exclusive
+         * @return where messages are missing even so
+         */
+        List<Slice.Gap> visit(Slice.Gap gap, int from, int to) throws X;
+    }
+
+    /** @return where chosen messages were missing: deleted or damaged since they were chosen */
+    public <X extends Exception> List<Slice.Gap> forEach(Visitor<X> visitor) throws X {
+        return forEach(visitor, (gap, from, to) -> List.of(gap));
+    }
+
     /**
      * Keep loops over the offsets out of this method. The optimising compiler of Java 25.0.3 has crashed the JVM here, while it split a counted loop
      * that was nested in this one.
-     *
-     * @return where chosen messages were missing: deleted or damaged since they were chosen
      */
-    public <X extends Exception> List<Slice.Gap> forEach(Visitor<X> visitor) throws X {
+    <X extends Exception> List<Slice.Gap> forEach(Visitor<X> visitor, Elsewhere<X> elsewhere) throws X {
         var gaps = new ArrayList<Slice.Gap>();
         int next = 0;
         while (next < offsets.length) {
@@ -56,9 +69,10 @@ public final class ChosenMessages {
                     gap = new Slice.Gap(offsets[next], offsets[offsets.length - 1] + 1, Slice.Gap.Reason.RECOVERY);
                 }
                 if (gap != null) {
-                    gaps.add(gap);
                     int found = Arrays.binarySearch(offsets, next, offsets.length, gap.toOffset());
-                    next = found < 0 ? -found - 1 : found;
+                    int behind = found < 0 ? -found - 1 : found;
+                    gaps.addAll(elsewhere.visit(gap, next, behind));
+                    next = behind;
                 }
                 next = visit(slice, next, visitor);
             }

@@ -26,6 +26,7 @@ import io.keptlog.storage.Catalog;
 import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
@@ -171,13 +172,19 @@ public final class ClaimService {
         Group group = Group.find(catalog.state(), name);
         ClaimId id = ClaimId.parse(claimId, group.id());
         PartitionSpec partition = findPartition(name, group, id.partitionId(), id.incarnation());
-        if (partition == null) {
-            throw new KeptlogException(
-                    ErrorCode.CLAIM_EXPIRED,
-                    "The partition of this claim was purged or deleted. Nothing was changed.",
-                    "claim_id");
+        try {
+            if (partition != null) {
+                return call(group, partition, call.apply(id.token()));
+            }
+        } catch (KeptlogException e) {
+            if (e.code() != ErrorCode.PARTITION_NOT_FOUND || catalog.latest().has(Objects.requireNonNull(partition))) {
+                throw e;
+            }
         }
-        return call(group, partition, call.apply(id.token()));
+        throw new KeptlogException(
+                ErrorCode.CLAIM_EXPIRED,
+                "The partition of this claim was purged or deleted. Nothing was changed.",
+                "claim_id");
     }
 
     /** Null if the partition was purged or deleted. */

@@ -29,6 +29,7 @@ import io.keptlog.service.send.ProduceService.Partitioning;
 import io.keptlog.service.send.ProduceService.Pending;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.carry.CarryLog;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -36,6 +37,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -106,6 +108,16 @@ public final class DeadLetterService implements GroupActions {
                     ErrorCode.CATALOG_FENCED, "The catalog is damaged, so the dead letter topic may still exist.");
         }
         return Long.MAX_VALUE;
+    }
+
+    @Override
+    public @Nullable CarryLog carryLog(PartitionSpec partition) {
+        return openLogs.carryLog(catalog, partition);
+    }
+
+    @Override
+    public List<Gap> missing(PartitionLog log, long[] offsets, Map<Long, DeadLetterCopy> copies) {
+        return new JobMessages(catalog, openLogs, log, offsets, copies).missing();
     }
 
     private final class Move {

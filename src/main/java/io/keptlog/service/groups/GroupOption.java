@@ -34,7 +34,9 @@ public enum GroupOption {
      * Makes the group an SQS queue of this name, which must be unique in the stream. A queue has the order {@code none}, or {@code key} if its name ends in
      * {@code .fifo}. Its {@code lease} may be from 0s to 12h, and {@code backoff}, {@code pause_after} and {@code max_deliveries} (no limit) default to 0.
      */
-    QUEUE;
+    QUEUE,
+    /** With a {@code start} other than {@code first}: the group also runs the events that were sent before that time and scheduled for after it. */
+    KEEP_SCHEDULED;
 
     public static final List<String> KEYS =
             Arrays.stream(values()).map(GroupOption::key).toList();
@@ -63,7 +65,7 @@ public enum GroupOption {
     String kind() {
         return switch (this) {
             case MAX_DELIVERIES, PAUSE_AFTER -> "uint32";
-            case PAUSED -> "bool";
+            case PAUSED, KEEP_SCHEDULED -> "bool";
             default -> "string";
         };
     }
@@ -87,6 +89,7 @@ public enum GroupOption {
             case DELAY -> duration(options.delayMillis());
             case PAUSED -> Boolean.toString(options.paused());
             case PAUSE_AFTER -> Integer.toString(options.pauseAfter());
+            case KEEP_SCHEDULED -> Boolean.toString(options.keepScheduled());
             case QUEUE -> options.queue() == null ? "" : options.queue().name();
         };
     }

@@ -54,6 +54,10 @@ final class GroupOptionsUpdate {
         }
     }
 
+    boolean sets(GroupOption option) {
+        return texts.containsKey(option);
+    }
+
     boolean namesAQueue() {
         return texts.containsKey(GroupOption.QUEUE);
     }
@@ -85,11 +89,7 @@ final class GroupOptionsUpdate {
             throw new KeptlogException(
                     INVALID, "'backoff' must not be longer than 'backoff_max'.", GroupOption.BACKOFF.key());
         }
-        boolean paused = value(
-                GroupOption.PAUSED,
-                old,
-                GroupOptions::paused,
-                text -> oneOf(GroupOption.PAUSED, text, List.of("false", "true")) == 1);
+        boolean paused = flag(GroupOption.PAUSED, old, GroupOptions::paused);
         String start = texts.get(GroupOption.START);
         String deadLetterTopic = texts.get(GroupOption.DEAD_LETTER_TOPIC);
         GroupEntry changed = group.with(new GroupOptions(
@@ -119,7 +119,8 @@ final class GroupOptionsUpdate {
                 paused ? group.options().pauseReason() : null,
                 number(GroupOption.PAUSE_AFTER, old, GroupOptions::pauseAfter, 0, PAUSE_AFTER_MAX),
                 explicit,
-                queue));
+                queue,
+                flag(GroupOption.KEEP_SCHEDULED, old, GroupOptions::keepScheduled)));
         // A queue keeps its messages even before the first receive.
         return queue == null ? changed : changed.afterFirstClaim();
     }
@@ -185,6 +186,10 @@ final class GroupOptionsUpdate {
     private <T> T value(GroupOption option, Base old, Function<GroupOptions, T> read, Function<String, T> parse) {
         String text = texts.get(option);
         return text == null ? read.apply(base(option, old)) : parse.apply(text);
+    }
+
+    private boolean flag(GroupOption option, Base old, Function<GroupOptions, Boolean> read) {
+        return value(option, old, read, text -> oneOf(option, text, List.of("false", "true")) == 1);
     }
 
     private long pause(GroupOption option, Base old, Function<GroupOptions, Long> read) {

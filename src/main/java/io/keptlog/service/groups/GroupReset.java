@@ -8,14 +8,21 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.service.read.OffsetService;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.InstantSource;
+import java.time.temporal.ChronoUnit;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
 
 /** Moves a group in all partitions, which ends its open claims. It is not atomic: after an error some partitions may have moved, and the call can be repeated. */
 public final class GroupReset {
@@ -24,24 +31,67 @@ public final class GroupReset {
     private final GroupService groups;
     private final OffsetService offsets;
     private final OpenLogs openLogs;
+    private final ScheduledEvents scheduled;
     private final InstantSource clock;
     private final Duration timeout;
 
     public GroupReset(
-            GroupService groups, OffsetService offsets, OpenLogs openLogs, InstantSource clock, Duration timeout) {
+            GroupService groups,
+            OffsetService offsets,
+            OpenLogs openLogs,
+            ScheduledEvents scheduled,
+            InstantSource clock,
+            Duration timeout) {
         this.groups = groups;
         this.offsets = offsets;
         this.openLogs = openLogs;
+        this.scheduled = scheduled;
         this.clock = clock;
         this.timeout = timeout;
     }
 
-    /** @param to as the option {@code start} */
-    public void reset(GroupName name, String to, int userId) {
+    /**
+     * @param to as the option {@code start}
+     * @param keepScheduled null for the group's option. With true, the caller must have checked that the user may change options
+     * @param dryRun only counts
+     * @return the scheduled events that the group loses by it
+     */
+    public ScheduledEvents.Count reset(
+            GroupName name, String to, @Nullable Boolean keepScheduled, boolean dryRun, int userId) {
         groups.requireMayMove(name, userId);
         long micros = GroupOption.startMicros(to, TO, clock.instant(), ErrorCode.INVALID_FORMAT);
-        // No offset can say "before the first message"; there the option decides.
-        move(name, groups.startNoLaterThan(name, micros), log -> GroupStart.offset(micros, log));
+        GroupView before = groups.get(name.stream(), name.topic(), name.group());
+        boolean keptBefore = before.entry().options().keepScheduled();
+        boolean keeps = Objects.requireNonNullElse(keepScheduled, keptBefore);
+        ScheduledEvents.Count dropped =
+                keeps ? ScheduledEvents.Count.NONE : scheduled.before(micros, before.topic(), before.entry());
+        if (dryRun) {
+            return dropped;
+        }
+        if (keeps) {
+            String start = Instant.EPOCH.plus(micros, ChronoUnit.MICROS).toString();
+            groups.update(
+                    name,
+                    Map.of(GroupOption.START.key(), start, GroupOption.KEEP_SCHEDULED.key(), "true"),
+                    Set.of(),
+                    userId);
+        } else if (keptBefore) {
+            groups.update(name, Map.of(), Set.of(GroupOption.KEEP_SCHEDULED.key()), userId);
+        }
+        // No offset can say "before the first message" or "only the scheduled ones"; there the options decide.
+        move(name, groups.startNoLaterThan(name, micros), log -> {
+            long next = keeps ? 0 : GroupStart.offset(micros, log);
+            return next > 0 && next <= log.status().firstOffset() && scheduled.mayBeCarried(micros, log) ? 0 : next;
+        });
+        return dropped;
+    }
+
+    /** The scheduled events that a group passes because of its option {@code start}, if it has not begun yet. */
+    public ScheduledEvents.Count passedAtStart(GroupView group) {
+        GroupOptions options = group.entry().options();
+        return options.keepScheduled() || group.entry().claimed()
+                ? ScheduledEvents.Count.NONE
+                : scheduled.before(options.startMicros(), group.topic(), group.entry());
     }
 
     /** Moves the group past every message that is visible now, whatever the clock says. */

@@ -73,6 +73,8 @@ public final class GroupService {
                     group,
                     Arrays.stream(GroupOption.values())
                             .filter(o -> o != GroupOption.QUEUE || options.queue() != null)
+                            .filter(o -> o != GroupOption.KEEP_SCHEDULED
+                                    || options.explicit().contains(o.key()))
                             .map(o -> new OptionValue(
                                     o.key(),
                                     o.kind(),
@@ -150,6 +152,9 @@ public final class GroupService {
         var gate = new FormatGate(catalog);
         gate.require(Format.EVENTS, OPTIONS);
         var update = new GroupOptionsUpdate(options, reset, userId, clock.instant());
+        if (update.sets(GroupOption.KEEP_SCHEDULED)) {
+            gate.require(Format.QUEUES, "Starts that keep scheduled events");
+        }
         if (update.namesAQueue()) {
             gate.require(Format.QUEUES, "Queues");
         }

@@ -13,13 +13,17 @@ import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.carry.CarryLog;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** Reads the messages of some jobs of a partition. A moved dead letter whose original was deleted is read from its copy. */
+/**
+ * Reads the messages of some jobs of a partition: from its log, or after retention from its carry log. A moved dead letter that an earlier release has not
+ * carried is read from its copy.
+ */
 public final class JobMessages {
     private final Catalog catalog;
     private final OpenLogs openLogs;
@@ -28,7 +32,7 @@ public final class JobMessages {
     private final Map<Long, DeadLetterCopy> copies;
 
     /** @param offsets ascending */
-    JobMessages(
+    public JobMessages(
             Catalog catalog, OpenLogs openLogs, PartitionLog log, long[] offsets, Map<Long, DeadLetterCopy> copies) {
         this.catalog = catalog;
         this.openLogs = openLogs;
@@ -48,21 +52,57 @@ public final class JobMessages {
 
     /** Visits in the order of the offsets, and returns where messages were missing. */
     public <X extends Exception> List<Gap> forEach(Visitor<X> visitor) throws X {
-        if (copies.isEmpty()) {
-            return new ChosenMessages(log, offsets)
-                    .forEach((index, message) -> visitor.visit(index, message, message.attributes()));
+        return new ChosenMessages(log, offsets)
+                .forEach(
+                        (index, message) -> visitor.visit(index, message, message.attributes()),
+                        (gap, from, to) -> gap.reason() == Gap.Reason.RECOVERY || from == to
+                                ? List.of(gap)
+                                : new Deleted<>(gap, from, to, visitor).visit());
+    }
+
+    /** Reads them only to see where messages are missing. */
+    public List<Gap> missing() {
+        return forEach((index, message, attributes) -> {});
+    }
+
+    /** The jobs in one gap of the log. */
+    private final class Deleted<X extends Exception> {
+        private final Gap gap;
+        private final int from;
+        private final int to;
+        private final Visitor<X> visitor;
+        private final List<Gap> missing = new ArrayList<>();
+        private int next;
+
+        Deleted(Gap gap, int from, int to, Visitor<X> visitor) {
+            this.gap = gap;
+            this.from = from;
+            this.to = to;
+            this.visitor = visitor;
+            this.next = from;
         }
-        long firstOriginal = log.status().firstOffset();
-        var rest = IntStream.builder();
-        for (int index = 0; index < offsets.length; index++) {
-            if (offsets[index] >= firstOriginal || !visitCopy(index, visitor)) {
-                rest.add(index);
+
+        List<Gap> visit() throws X {
+            CarryLog carry = openLogs.carryLog(catalog, log.spec());
+            long end = offsets[to - 1] + 1;
+            while (carry != null && next < to) {
+                notCarriedBefore(carry.readSome(
+                        offsets[next], end, offset -> Arrays.binarySearch(offsets, from, to, offset) >= 0, message -> {
+                            notCarriedBefore(message.offset());
+                            visitor.visit(next++, message, message.attributes());
+                        }));
+            }
+            notCarriedBefore(end);
+            return missing.size() == to - from ? List.of(gap) : missing;
+        }
+
+        private void notCarriedBefore(long offset) throws X {
+            for (; next < to && offsets[next] < offset; next++) {
+                if (!visitCopy(next, visitor)) {
+                    missing.add(new Gap(offsets[next], offsets[next] + 1, gap.reason()));
+                }
             }
         }
-        int[] indexes = rest.build().toArray();
-        return new ChosenMessages(
-                        log, Arrays.stream(indexes).mapToLong(i -> offsets[i]).toArray())
-                .forEach((i, message) -> visitor.visit(indexes[i], message, message.attributes()));
     }
 
     private <X extends Exception> boolean visitCopy(int index, Visitor<X> visitor) throws X {

@@ -22,6 +22,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.IdentityHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -130,7 +131,8 @@ public final class LagService {
         try {
             PartitionLog log = openLogs.findNow(partition);
             if (log != null) {
-                new ChosenMessages(log, new long[] {offset}).forEach((index, message) -> found.add(message.key()));
+                new JobMessages(catalog, openLogs, log, new long[] {offset}, Map.of())
+                        .forEach((index, message, attributes) -> found.add(attributes.key()));
             }
         } catch (KeptlogException e) {
             LOG.debug(

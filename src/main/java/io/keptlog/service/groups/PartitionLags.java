@@ -20,11 +20,14 @@ import io.keptlog.domain.claims.Progress;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.service.OpenLogs;
+import io.keptlog.service.retention.Holder;
 import io.keptlog.service.retention.RetentionService;
+import io.keptlog.storage.Catalog;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
@@ -36,6 +39,7 @@ import org.jspecify.annotations.Nullable;
 public final class PartitionLags {
     private static final int TIMES_REMEMBERED_MAX = 20_000;
 
+    private final Catalog catalog;
     private final OpenLogs openLogs;
     private final OffsetStore offsets;
     private final ClaimRouter router;
@@ -49,14 +53,20 @@ public final class PartitionLags {
 
     private record Message(long incarnation, long epoch, long offset) {}
 
-    private record Times(long appendMillis, long deliverAtMillis) {}
+    private record Times(long appendMillis, long deliverAtMillis) {
+        static Times of(RecordReader message) {
+            return new Times(TimeUnit.MICROSECONDS.toMillis(message.timestampMicros()), message.deliverAtMillis());
+        }
+    }
 
     public PartitionLags(
+            Catalog catalog,
             OpenLogs openLogs,
             OffsetStore offsets,
             ClaimRouter router,
             RetentionService retention,
             InstantSource clock) {
+        this.catalog = catalog;
         this.openLogs = openLogs;
         this.offsets = offsets;
         this.router = router;
@@ -69,13 +79,15 @@ public final class PartitionLags {
      *
      * @param claims null unless it is a group that claims
      * @param hindrance why the group does not get on here, or why nothing is known
+     * @param holder what it keeps beyond the topic's limits here; null if nothing
      */
     public record Standing(
             int partitionId,
             @Nullable Long storedOffset,
             Lag lag,
             @Nullable Progress claims,
-            @Nullable String hindrance) {}
+            @Nullable String hindrance,
+            @Nullable Holder holder) {}
 
     /** One look at a partition. For one thread. */
     public sealed interface View {
@@ -121,7 +133,7 @@ public final class PartitionLags {
 
         @Override
         public Standing of(ConsumerKey consumer, @Nullable GroupEntry group) {
-            return new Standing(partitionId, null, Lag.UNKNOWN, null, reason);
+            return new Standing(partitionId, null, Lag.UNKNOWN, null, reason, null);
         }
 
         @Override
@@ -187,8 +199,9 @@ public final class PartitionLags {
             } catch (KeptlogException e) {
                 failure = e.reason();
             }
-            boolean holds =
-                    (storedOffset != null || (group != null && group.claimed())) && next < retention.dueEnd(log.spec());
+            Holder holder = storedOffset != null || (group != null && group.claimed())
+                    ? retention.heldBy(log.spec(), consumer, next)
+                    : null;
             var lag = new Lag(
                     claims == null ? Math.max(0, status.visibleEnd() - next) : claims.lag(),
                     storedOffset == null ? 1 : 0,
@@ -200,14 +213,16 @@ public final class PartitionLags {
                     claims == null ? 0 : claims.lost(),
                     claims == null ? 0 : claims.blocked(),
                     claims == null ? JobCounts.NONE : Objects.requireNonNullElse(claims.jobs(), JobCounts.NONE),
-                    holds,
-                    failure == null);
+                    holder == null ? Lag.HOLDS_NOTHING : holder.offset(),
+                    // The messages behind the damage cannot be counted.
+                    failure == null && status.state() != LogStatus.State.DAMAGED);
             return new Standing(
                     log.spec().ref().partitionId(),
                     storedOffset,
                     lag,
                     claims,
-                    failure != null || claims == null ? failure : claims.hindrance());
+                    failure != null || claims == null ? failure : claims.hindrance(),
+                    holder);
         }
 
         /** Null if the server has no memory to spare for it. */
@@ -223,6 +238,21 @@ public final class PartitionLags {
             }
         }
 
+        private @Nullable Times read(long offset, boolean isJob) {
+            var found = new ArrayList<Times>(1);
+            if (isJob && offset < status.firstOffset()) {
+                new JobMessages(catalog, openLogs, log, new long[] {offset}, Map.of())
+                        .forEach((index, message, attributes) -> found.add(Times.of(message)));
+                return found.isEmpty() ? null : found.getFirst();
+            }
+            try (Slice slice = log.read(offset, 1, 1, Visibility.TOPIC)) {
+                var first = slice.count() == 0
+                        ? null
+                        : new RecordReader(slice.runs().getFirst());
+                return first != null && first.next() ? Times.of(first) : null;
+            }
+        }
+
         /** @param claiming the options of a group that claims, for which a message ages from the time when it is due */
         private long ageMillis(long offset, @Nullable GroupOptions claiming) {
             if (offset >= status.visibleEnd()) {
@@ -232,14 +262,9 @@ public final class PartitionLags {
             Times known = times.getIfPresent(message);
             if (known == null) {
                 requireTime(deadline);
-                try (Slice slice = log.read(offset, 1, 1, Visibility.TOPIC)) {
-                    var first = slice.count() == 0
-                            ? null
-                            : new RecordReader(slice.runs().getFirst());
-                    if (first == null || !first.next()) {
-                        return 0;
-                    }
-                    known = new Times(TimeUnit.MICROSECONDS.toMillis(first.timestampMicros()), first.deliverAtMillis());
+                known = read(offset, claiming != null);
+                if (known == null) {
+                    return 0;
                 }
                 times.put(message, known);
             }

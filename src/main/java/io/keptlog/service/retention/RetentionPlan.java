@@ -28,6 +28,8 @@ final class RetentionPlan {
     /** How many of the oldest segments must go, including the expired ones. */
     private int due;
 
+    private boolean aboveSizeLimit;
+
     private RetentionPlan(TopicOptions options, int partitionsCount, List<AgedSegment> segments) {
         this.options = options;
         this.partitionsCount = partitionsCount;
@@ -47,6 +49,11 @@ final class RetentionPlan {
         List<RetentionPlan> plans = partitions.stream()
                 .map(segments -> new RetentionPlan(options, partitions.size(), segments))
                 .toList();
+        long allBytes = partitions.stream()
+                .flatMap(List::stream)
+                .mapToLong(AgedSegment::sizeBytes)
+                .sum();
+        plans.forEach(plan -> plan.aboveSizeLimit = Long.compareUnsigned(allBytes, options.maxTopicSizeBytes()) > 0);
         long bytes = plans.stream().mapToLong(RetentionPlan::keptBytes).sum();
         var oldestFirst = new PriorityQueue<RetentionPlan>(Comparator.<RetentionPlan>comparingLong(
                         plan -> -plan.oldestKept().ageMicros())
@@ -89,6 +96,11 @@ final class RetentionPlan {
 
     private long endOf(int count) {
         return count == 0 ? 0 : segments.get(count - 1).endOffset();
+    }
+
+    /** Whether the topic has more than its size limit, as long as the due segments stay. */
+    boolean isAboveSizeLimit() {
+        return aboveSizeLimit;
     }
 
     /** The option that asks for {@link #dueEnd}. */

@@ -3,7 +3,6 @@ package io.keptlog.service.retention;
 
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
-import io.keptlog.claims.GroupStart;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
@@ -13,11 +12,10 @@ import io.keptlog.domain.Offsets;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.PeriodicTask;
-import io.keptlog.domain.RecoveryReport.KeptReport;
 import io.keptlog.domain.ServiceObserver;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
-import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
@@ -25,9 +23,9 @@ import io.keptlog.service.Micros;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.archive.ArchiveService;
 import io.keptlog.service.retention.SegmentAges.AgedSegment;
+import io.keptlog.service.retention.WaitingJobs.Cleared;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.OffsetStore;
-import io.keptlog.storage.OffsetStore.ConsumerOffset;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.SealedSegment;
 import io.keptlog.storage.PartitionLog.Segments;
@@ -37,26 +35,24 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
-import java.util.function.ToLongFunction;
-import java.util.stream.Collectors;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Deletes the oldest segments of partitions: in the background as the {@link RetentionPlan} of their topic says, and on request. In a cluster,
- * every broker runs the rounds for all topics.
+ * every broker runs the rounds for all topics, so that it knows their {@link Holder}s, and deletes in the partitions that it owns.
  *
- * <p>A segment stays as long as a consumer that stores its offset has not read all of it; a group that claims counts in every partition. A crash
- * may bring back segments whose deletion was not recorded yet; the next round deletes them again.
- * Retention also waits for the archive, and for the report of a restore to be resolved, unless the disk is nearly full.
- * Nothing is deleted while limits or offsets may be missing because of damage.
+ * <p>A segment stays as long as a consumer that stores its offset has not read all of it, or a group has a backlog in it. The jobs that wait for something
+ * else are {@link WaitingJobs carried} out of it first. A crash may bring back segments whose deletion was not recorded yet; the next round deletes them again.
+ * Retention also waits for the archive, and for what {@link DeletionGuard} names.
  */
 public final class RetentionService implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RetentionService.class);
@@ -66,20 +62,29 @@ public final class RetentionService implements AutoCloseable {
     private static final Duration WARN_EVERY = Duration.ofHours(1);
     private static final int WARNINGS_MAX = 10_000;
     private static final Segments NO_SEGMENTS = new Segments(List.of(), null);
+    private static final Duration WATCH_EVERY = Duration.ofMillis(100);
+    /** A topic above its limit may be refused writes, which must end soon after its holder has gone on. */
+    private static final Duration ABOVE_LIMIT_PAUSE = Duration.ofSeconds(2);
+
+    private static final Duration REQUEST_MAX = Duration.ofSeconds(60);
+    /** A topic does not wait for the next round once it has grown by one part in so many of its limit. */
+    private static final int GROWTH_PARTS = 8;
 
     private final Catalog catalog;
     private final OpenLogs openLogs;
-    private final OffsetStore offsets;
-    private final RecoveryReports reports;
+    private final DeletionGuard guard;
     private final ArchiveService archive;
-    private final ToLongFunction<PartitionSpec> oldestNeededCopy;
+    private final WaitingJobs jobs;
+    private final Holders holders;
     private final ServiceObserver observer;
     private final InstantSource clock;
     private final Duration interval;
-    private final PeriodicTask task;
+    private final PeriodicTask rounds;
+    private final PeriodicTask watch = new PeriodicTask("retention-watch", WATCH_EVERY, this::watch);
     private final SegmentAges ages = new SegmentAges();
-    /** By incarnation. */
-    private volatile Map<Long, Long> dueEnds = Map.of();
+    private final Map<TopicKey, Outcome> outcomes = new ConcurrentHashMap<>();
+    /** Held for one topic at a time. */
+    private final ReentrantLock applying = new ReentrantLock(true);
     /** When each warning was last given. */
     private final Cache<Warning, Instant> warned =
             Caffeine.newBuilder().maximumSize(WARNINGS_MAX).build();
@@ -87,61 +92,154 @@ public final class RetentionService implements AutoCloseable {
     /** About the dates of a partition, or else about what holds back retention in a topic, which partition 0 stands for. */
     private record Warning(PartitionRef partition, boolean aboutDates) {}
 
-    /** @param oldestNeededCopy as {@link RetriedCopies#oldestNeeded} */
+    private record TopicKey(int streamId, int topicId) {}
+
+    /** What the last look at a topic has found. It does not change once other threads can see it. */
+    private static final class Outcome {
+        /** By the incarnation of the partition, like the next one. */
+        final Map<Long, Long> dueEnds = new HashMap<>();
+
+        final Map<Long, List<Holder>> holders = new HashMap<>();
+        /** The one that holds most. */
+        @Nullable
+        Holder main;
+
+        long heldMessages;
+        boolean aboveLimit;
+        long ownedBytes;
+        /** Null if the next round is soon enough. */
+        @Nullable
+        Deadline again;
+    }
+
     public RetentionService(
             Catalog catalog,
             OpenLogs openLogs,
             OffsetStore offsets,
             RecoveryReports reports,
             ArchiveService archive,
-            ToLongFunction<PartitionSpec> oldestNeededCopy,
+            WaitingJobs jobs,
             ServiceObserver observer,
             InstantSource clock,
             Duration interval) {
         this.catalog = catalog;
         this.openLogs = openLogs;
-        this.offsets = offsets;
-        this.reports = reports;
+        this.guard = new DeletionGuard(catalog, reports, archive);
         this.archive = archive;
-        this.oldestNeededCopy = oldestNeededCopy;
+        this.jobs = jobs;
+        this.holders = new Holders(offsets, jobs);
         this.observer = observer;
         this.clock = clock;
         this.interval = interval;
-        this.task = new PeriodicTask("retention", interval, this::round);
+        this.rounds = new PeriodicTask("retention", interval, this::round);
     }
 
     public void start() {
-        task.start(interval);
+        rounds.start(interval);
+        watch.start(WATCH_EVERY);
     }
 
     @Override
     public void close() {
-        boolean unused = task.end(CLOSE_WAIT);
+        boolean unused = watch.end(CLOSE_WAIT);
+        unused = rounds.end(CLOSE_WAIT);
     }
 
     public void round() {
-        Map<Long, Long> due = new HashMap<>();
-        for (StreamEntry stream : catalog.state().streams().values()) {
-            for (TopicEntry topic : stream.topics().values()) {
-                if (topic.options().hasRetention()) {
-                    applyLimits(topic, due);
-                }
+        List<TopicEntry> limited = topicsWithRetention().toList();
+        limited.forEach(this::applyLimits);
+        outcomes.keySet().removeIf(key -> {
+            TopicEntry topic = catalog.state().findTopic(key.streamId, key.topicId);
+            return topic == null || !topic.options().hasRetention();
+        });
+    }
+
+    private Stream<TopicEntry> topicsWithRetention() {
+        return catalog.state().streams().values().stream()
+                .flatMap(stream -> stream.topics().values().stream())
+                .filter(topic -> topic.options().hasRetention());
+    }
+
+    /** Between the rounds, sees to the topics that grow fast, that are above their size limit, or whose last turn was too short. */
+    public void watch() {
+        for (TopicEntry topic : topicsWithRetention().toList()) {
+            Outcome last = outcomes.get(new TopicKey(topic.streamId(), topic.id()));
+            if ((last != null && last.again != null && last.again.passed()) || hasGrown(topic, last)) {
+                applyLimits(topic);
             }
         }
-        dueEnds = due;
+    }
+
+    private boolean hasGrown(TopicEntry topic, @Nullable Outcome last) {
+        long limit = topic.options().maxTopicSizeBytes();
+        return limit != TopicOptions.UNLIMITED
+                && ownedBytes(topic) - (last == null ? 0 : last.ownedBytes) > Long.divideUnsigned(limit, GROWTH_PARTS);
+    }
+
+    private long ownedBytes(TopicEntry topic) {
+        long bytes = 0;
+        for (PartitionSpec spec : topic.specs()) {
+            try {
+                PartitionLog log = openLogs.findNow(spec);
+                bytes += log != null && log.isOwnedHere() ? log.status().sizeBytes() : 0;
+            } catch (KeptlogException e) {
+                LOG.trace("A partition's size is unknown: partition={}: {}", spec.ref(), e.reason());
+            }
+        }
+        return bytes;
     }
 
     /** A partition that is damaged or out of reach must not keep the others from being cleaned up. */
-    private void applyLimits(TopicEntry topic, Map<Long, Long> due) {
-        List<PartitionSpec> specs = topic.specs();
-        List<RetentionPlan> plans = RetentionPlan.of(topic.options(), segmentsOf(specs));
-        for (int i = 0; i < specs.size(); i++) {
-            due.put(specs.get(i).incarnation(), plans.get(i).dueEnd());
-            try {
-                apply(specs.get(i), plans.get(i));
-            } catch (KeptlogException e) {
-                paused(specs.get(i), e);
+    private void applyLimits(TopicEntry listed) {
+        applying.lock();
+        try {
+            // Its limits may have been raised while other topics had their turn.
+            TopicEntry topic = catalog.state().findTopic(listed.streamId(), listed.id());
+            if (topic == null) {
+                return;
             }
+            var outcome = new Outcome();
+            List<PartitionSpec> specs = topic.specs();
+            long grownTo = ownedBytes(topic);
+            List<RetentionPlan> plans = RetentionPlan.of(topic.options(), segmentsOf(specs));
+            for (int i = 0; i < specs.size(); i++) {
+                outcome.dueEnds.put(specs.get(i).incarnation(), plans.get(i).dueEnd());
+                try {
+                    apply(specs.get(i), plans.get(i), outcome);
+                } catch (KeptlogException e) {
+                    paused(specs.get(i), e);
+                }
+            }
+            // The sum is negative so far: what was deleted. What was appended meanwhile counts as growth.
+            outcome.ownedBytes += grownTo;
+            weighCarried(
+                    Objects.requireNonNullElse(catalog.state().findTopic(topic.streamId(), topic.id()), topic),
+                    outcome);
+            if (outcome.aboveLimit && outcome.again == null) {
+                outcome.again = Deadline.in(ABOVE_LIMIT_PAUSE);
+            }
+            outcomes.put(new TopicKey(topic.streamId(), topic.id()), outcome);
+        } finally {
+            applying.unlock();
+        }
+    }
+
+    /** Carried jobs come in addition to the limit. They count as a fault when they take half as much again. */
+    private void weighCarried(TopicEntry topic, Outcome outcome) {
+        long limit = topic.options().maxTopicSizeBytes();
+        if (outcome.aboveLimit
+                || limit == TopicOptions.UNLIMITED
+                || topic.partitions().isEmpty()) {
+            return;
+        }
+        try {
+            Holder oldest = jobs.carriedBytes(topic) > Long.divideUnsigned(limit, 2) ? jobs.oldestCarried(topic) : null;
+            if (oldest != null) {
+                outcome.main = oldest;
+                outcome.aboveLimit = true;
+            }
+        } catch (KeptlogException e) {
+            paused(topic.specs().getFirst(), e);
         }
     }
 
@@ -167,19 +265,79 @@ public final class RetentionService implements AutoCloseable {
         }
     }
 
-    private void apply(PartitionSpec spec, RetentionPlan plan) {
+    private void apply(PartitionSpec spec, RetentionPlan plan, Outcome outcome) {
         PartitionLog log = openLogs.findNow(spec);
         if (log == null) {
             return;
         }
-        delete(log, plan.sealedDueEnd(), Gap.Reason.RETENTION, plan.cause());
+        long freeEnd = noteHolders(log, plan, outcome);
+        if (!log.isOwnedHere()) {
+            return;
+        }
+        expire(log, Math.min(freeEnd, plan.sealedDueEnd()), plan, outcome);
         // While due segments are held back, sealing more would only add small files in every round.
         if (plan.sealsActive() && log.status().firstOffset() >= plan.sealedDueEnd()) {
             log.sealActive(Deadline.in(SYNC_WAIT));
             if (plan.dueEnd() > plan.sealedDueEnd()) {
-                delete(log, plan.dueEnd(), Gap.Reason.RETENTION, plan.cause());
+                expire(log, freeEnd, plan, outcome);
             }
         }
+    }
+
+    /** @return the due messages before this offset are held by nobody */
+    private long noteHolders(PartitionLog log, RetentionPlan plan, Outcome outcome) {
+        List<Holder> found = holdersBefore(plan.dueEnd(), log);
+        if (found.isEmpty()) {
+            return plan.dueEnd();
+        }
+        Holder slowest = found.getFirst();
+        outcome.holders.put(log.spec().incarnation(), found);
+        outcome.aboveLimit |= plan.isAboveSizeLimit();
+        if (plan.dueEnd() - slowest.offset() > outcome.heldMessages) {
+            outcome.heldMessages = plan.dueEnd() - slowest.offset();
+            outcome.main = slowest;
+        }
+        guard.requireNoDoubt(log.spec());
+        if (mayWarnOfTopic(log.spec().ref())) {
+            LOG.warn(
+                    "partition {}: retention cannot delete all messages up to offset {} ({}). {}",
+                    named(log.spec().ref()),
+                    plan.dueEnd() - 1,
+                    plan.cause(),
+                    slowest.text());
+        }
+        return slowest.offset();
+    }
+
+    private List<Holder> holdersBefore(long endOffset, PartitionLog log) {
+        PartitionRef ref = log.spec().ref();
+        TopicEntry topic = catalog.state().findTopic(ref.streamId(), ref.topicId());
+        return topic == null || endOffset == 0 ? List.of() : holders.before(endOffset, topic, log);
+    }
+
+    private void expire(PartitionLog log, long endOffset, RetentionPlan plan, Outcome outcome) {
+        if (endOffset == 0) {
+            return;
+        }
+        guard.requireNoDoubt(log.spec());
+        guard.requireRestoreSeen(log.spec());
+        long end = lastSegmentEnd(log, Math.min(endOffset, archive.deletableEnd(log.spec())));
+        if (end > 0) {
+            Cleared cleared = jobs.carry(log, end, true);
+            outcome.ownedBytes -= delete(log, cleared, Gap.Reason.RETENTION, plan.cause());
+            if (cleared.moreSoon()) {
+                outcome.again = Deadline.inMillis(0);
+            }
+        }
+    }
+
+    /** The end of the last sealed segment that ends at or before the offset; 0 if there is none. */
+    private static long lastSegmentEnd(PartitionLog log, long offset) {
+        return log.sealedSegments().stream()
+                .mapToLong(SealedSegment::endOffset)
+                .filter(end -> end <= offset)
+                .max()
+                .orElse(0);
     }
 
     private void paused(PartitionSpec spec, KeptlogException cause) {
@@ -215,116 +373,93 @@ public final class RetentionService implements AutoCloseable {
         }
         List<SealedSegment> sealed = log.sealedSegments();
         int wanted = (int) Math.min(count, sealed.size());
-        if (wanted > 0) {
-            delete(log, sealed.get(wanted - 1).endOffset(), Gap.Reason.DELETION, "on request");
+        if (wanted == 0) {
+            return;
+        }
+        long wantedEnd = sealed.get(wanted - 1).endOffset();
+        List<Holder> found = holdersBefore(wantedEnd, log);
+        guard.requireNoDoubt(spec);
+        long freeEnd = lastSegmentEnd(
+                log, found.isEmpty() ? wantedEnd : found.getFirst().offset());
+        var enough = Deadline.in(REQUEST_MAX);
+        for (boolean more = freeEnd > 0; more; ) {
+            if (enough.passed()) {
+                throw KeptlogException.retryable(
+                        ErrorCode.TRANSIENT_NOT_ACCEPTED,
+                        "The segments are still being searched for waiting jobs, and only some were deleted.",
+                        1);
+            }
+            Cleared cleared = jobs.carry(log, freeEnd, false);
+            long unused = delete(log, cleared, Gap.Reason.DELETION, "on request");
+            more = cleared.moreSoon();
         }
     }
 
     /**
-     * Deletes the sealed segments that end at or before this offset and that no consumer still needs.
+     * Deletes what is cleared, and then throws if that was less than all because of a failure.
      *
-     * @param endOffset exclusive
      * @param why for the log
+     * @return the bytes that were deleted
      */
-    private void delete(PartitionLog log, long endOffset, Gap.Reason reason, String why) {
-        if (endOffset == 0) {
-            return;
-        }
-        // Every consumer that stores offsets has read everything up to the lowest stored one.
-        ConsumerOffset slowest = readers(log)
-                .min(Comparator.comparingLong(ConsumerOffset::offset))
-                .orElse(null);
-        // A cluster notices lost offsets when they are read, so this comes after that.
-        requireNoDoubt(log.spec());
-        long end = endOffset;
-        if (slowest != null && slowest.offset() + 1 < endOffset) {
-            end = slowest.offset() + 1;
-            if (reason == Gap.Reason.RETENTION && mayWarnOfTopic(log.spec().ref())) {
-                warn(log.spec().ref(), slowest, endOffset, why);
-            }
-        }
-        if (reason == Gap.Reason.RETENTION) {
-            requireRestoreSeen(log.spec());
-            end = Math.min(end, archive.deletableEnd(log.spec()));
-        }
-        if (end > log.status().firstOffset()) {
-            end = Math.min(end, oldestNeededCopy.applyAsLong(log.spec()));
-        }
-        List<SealedSegment> deleted = log.deleteSegments(end, reason);
-        if (deleted.isEmpty()) {
-            return;
-        }
+    private long delete(PartitionLog log, Cleared cleared, Gap.Reason reason, String why) {
+        // A cluster notices lost claims when the groups are asked.
+        guard.requireNoDoubt(log.spec());
+        List<SealedSegment> deleted = log.deleteSegments(cleared.endOffset(), reason);
         long bytes = deleted.stream().mapToLong(SealedSegment::sizeBytes).sum();
-        observer.segmentsDeleted(reason, deleted.size(), bytes);
-        LOG.info(
-                "partition {}: deleted {}, {} bytes ({})",
-                named(log.spec().ref()),
-                Offsets.text(deleted.getFirst().baseOffset(), deleted.getLast().endOffset()),
-                bytes,
-                why);
-    }
-
-    /** The stored offsets. A group that claims also counts where it has none, as if it had read everything before its start. */
-    private Stream<ConsumerOffset> readers(PartitionLog log) {
-        List<ConsumerOffset> stored = offsets.list(log.spec());
-        Set<ConsumerKey> withOffset =
-                stored.stream().map(ConsumerOffset::consumer).collect(Collectors.toSet());
-        PartitionRef ref = log.spec().ref();
-        TopicEntry topic = catalog.state().findTopic(ref.streamId(), ref.topicId());
-        if (topic == null) {
-            return stored.stream();
+        if (!deleted.isEmpty()) {
+            observer.segmentsDeleted(reason, deleted.size(), bytes);
+            LOG.info(
+                    "partition {}: deleted {}, {} bytes ({})",
+                    named(log.spec().ref()),
+                    Offsets.text(
+                            deleted.getFirst().baseOffset(), deleted.getLast().endOffset()),
+                    bytes,
+                    why);
         }
-        return Stream.concat(
-                stored.stream().filter(offset -> !isDeletedGroup(topic, offset.consumer())),
-                topic.groups().values().stream()
-                        .filter(group -> group.claimed() && !withOffset.contains(keyOf(group)))
-                        .map(group -> new ConsumerOffset(
-                                keyOf(group), GroupStart.offset(group.options().startMicros(), log) - 1)));
-    }
-
-    /** A crash, or a claim that races with the deletion, can leave its offset behind, and no request can name the group any more. */
-    private static boolean isDeletedGroup(TopicEntry topic, ConsumerKey consumer) {
-        return consumer.kind() == ConsumerKey.Kind.CONSUMER_GROUP
-                && Integer.compareUnsigned(consumer.id(), topic.nextGroupId()) < 0
-                && !topic.groups().containsKey(consumer.id());
-    }
-
-    private static ConsumerKey keyOf(GroupEntry group) {
-        return new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, group.id(), group.name());
-    }
-
-    /** Who has not read all messages before this offset holds back retention, as of the last round. */
-    public long dueEnd(PartitionSpec partition) {
-        return dueEnds.getOrDefault(partition.incarnation(), 0L);
-    }
-
-    /** Throws if limits or offsets may be missing. */
-    private void requireNoDoubt(PartitionSpec spec) {
-        if (catalog.damage() != null) {
-            throw new KeptlogException(
-                    ErrorCode.CATALOG_FENCED, "No messages are deleted while the catalog is damaged.");
+        if (cleared.failure() != null) {
+            throw cleared.failure();
         }
-        for (KeptReport kept : reports.kept()) {
-            if (kept.stopsRetentionOf(spec)) {
-                throw new KeptlogException(
-                        ErrorCode.OFFSETS_FENCED,
-                        "No messages are deleted while recovery report " + kept.id()
-                                + " is open. Check the topics' limits and the consumers' offsets, then run: keptlog recovery resolve "
-                                + kept.id());
-            }
-        }
+        return bytes;
     }
 
-    /** Restored messages may have expired long ago. A server that has restored itself must not fill its disk for them, though. */
-    private void requireRestoreSeen(PartitionSpec spec) {
-        for (KeptReport kept : reports.kept()) {
-            if (kept.openRestoreOf(spec) != null && !archive.isDiskNearlyFull()) {
-                throw new KeptlogException(
-                        ErrorCode.TRANSIENT_NOT_ACCEPTED,
-                        "Restored messages are past the topic's limits. Read them or raise the limits, then run: keptlog recovery resolve "
-                                + kept.id());
-            }
+    /**
+     * What this consumer or group holds in the partition, as of the last round; null if nothing.
+     *
+     * @param nextOffset its oldest unfinished message there now
+     */
+    public @Nullable Holder heldBy(PartitionSpec partition, ConsumerKey consumer, long nextOffset) {
+        Outcome outcome = outcomes.get(
+                new TopicKey(partition.ref().streamId(), partition.ref().topicId()));
+        if (outcome == null) {
+            return null;
         }
+        Holder main = outcome.main;
+        if (main != null
+                && main.kind() == Holder.Kind.CARRIED
+                && main.partitionId() == partition.ref().partitionId()
+                && consumer.equals(main.consumer())) {
+            return main;
+        }
+        return nextOffset >= outcome.dueEnds.getOrDefault(partition.incarnation(), 0L)
+                ? null
+                : outcome.holders.getOrDefault(partition.incarnation(), List.of()).stream()
+                        .filter(holder -> consumer.equals(holder.consumer()))
+                        .findFirst()
+                        .orElse(null);
+    }
+
+    /** Who holds most in the topic, as of the last round; null if nobody holds anything. */
+    @Nullable
+    Holder mainHolder(int streamId, int topicId) {
+        Outcome outcome = outcomes.get(new TopicKey(streamId, topicId));
+        return outcome == null ? null : outcome.main;
+    }
+
+    /** The same if the topic is above its size limit for that reason. */
+    @Nullable
+    Holder aboveLimit(int streamId, int topicId) {
+        Outcome outcome = outcomes.get(new TopicKey(streamId, topicId));
+        return outcome == null || !outcome.aboveLimit ? null : outcome.main;
     }
 
     private boolean mayWarnOfTopic(PartitionRef partition) {
@@ -340,21 +475,6 @@ public final class RetentionService implements AutoCloseable {
         }
         warned.put(warning, now);
         return true;
-    }
-
-    /** A consumer that never comes back holds its segments forever, so name it. */
-    private void warn(PartitionRef partition, ConsumerOffset slowest, long endOffset, String why) {
-        LOG.warn(
-                "partition {}: retention cannot delete all messages up to offset {} ({}), because {} {} has stored"
-                        + " offset {} and still needs the messages after it. If this consumer will not come back, delete"
-                        + " {}",
-                named(partition),
-                endOffset - 1,
-                why,
-                slowest.consumer().kind().name().toLowerCase(Locale.ROOT),
-                slowest.consumer().label(),
-                slowest.offset(),
-                slowest.consumer().kind() == ConsumerKey.Kind.CONSUMER_GROUP ? "the group" : "its stored offset");
     }
 
     /** For example {@code 0/1/2 (shop/orders)}. */

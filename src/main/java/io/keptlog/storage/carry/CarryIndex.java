@@ -115,6 +115,10 @@ public final class CarryIndex {
         endPosition = Math.max(endPosition, first);
     }
 
+    synchronized void forget(long position) {
+        positions.asMapOfRanges().values().removeIf(one -> one == position);
+    }
+
     synchronized long endPosition() {
         return endPosition;
     }
@@ -132,6 +136,12 @@ public final class CarryIndex {
         }
         Map.Entry<Range<Long>, Long> span = spans.next();
         return new Span(span.getKey().lowerEndpoint(), span.getKey().upperEndpoint(), span.getValue());
+    }
+
+    /** Where the last batch begins to count; {@link Long#MAX_VALUE} if there is none. */
+    synchronized long lastFromOffset() {
+        var spans = positions.asDescendingMapOfRanges().keySet().iterator();
+        return spans.hasNext() ? spans.next().lowerEndpoint() : Long.MAX_VALUE;
     }
 
     /** The lowest of these offsets whose batch lies at or after the position; {@code toOffset} if there is none. */

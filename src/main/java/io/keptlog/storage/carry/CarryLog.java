@@ -66,6 +66,12 @@ public final class CarryLog {
         return index.isDamaged() ? 0 : first == null ? Long.MAX_VALUE : first.fromOffset();
     }
 
+    /** Whether a carried message was appended at this time or later. */
+    public boolean hasSince(long appendMicros) {
+        return list(index.lastFromOffset(), Long.MAX_VALUE).stream()
+                .anyMatch(entry -> entry.appendMicros() >= appendMicros);
+    }
+
     /** Whether a message may have been carried from this offset or a later one. */
     public boolean has(long fromOffset) {
         return index.first(fromOffset, Long.MAX_VALUE) != null;
@@ -134,7 +140,7 @@ public final class CarryLog {
                 log.read(batch.span.position() + 1 + first, last - first + 1, Long.MAX_VALUE, Visibility.TOPIC)) {
             if (slice.gap() != null || slice.count() == 0) {
                 // The batch was replaced and deleted a moment ago. The caller goes on from here.
-                requireReplaced(batch.span);
+                requireGone(batch.span, slice);
                 return fromOffset;
             }
             int next = first;
@@ -186,18 +192,20 @@ public final class CarryLog {
                 if (directory != null) {
                     return new Batch(span, directory.entries());
                 }
+                requireGone(span, slice);
             }
-            requireReplaced(span);
         }
         throw KeptlogException.retryable(
                 ErrorCode.TRANSIENT_NOT_ACCEPTED, "The carried messages are being rewritten. Nothing was changed.", 1);
     }
 
-    private void requireReplaced(Span gone) {
-        catchUp();
-        if (gone.equals(index.first(gone.fromOffset(), gone.toOffset()))) {
+    /** The batch was usually replaced and deleted. If the store has lost it instead, and says so by a gap, its messages are missing from now on. */
+    private void requireGone(Span span, Slice found) {
+        if (found.gap() == null) {
             throw damaged();
         }
+        catchUp();
+        index.forget(span.position());
     }
 
     /** @throws KeptlogException PARTITION_DAMAGED */

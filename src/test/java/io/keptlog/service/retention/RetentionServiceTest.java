@@ -75,7 +75,7 @@ class RetentionServiceTest {
                 server.offsetStore,
                 new InMemoryReports(),
                 new ArchiveService(behind, Duration.ZERO),
-                partition -> Long.MAX_VALUE,
+                server.carrier(ArchiveService.NONE),
                 ServiceObserver.NONE,
                 server.clock,
                 Duration.ofHours(1));
@@ -100,7 +100,7 @@ class RetentionServiceTest {
                 server.offsetStore,
                 reports,
                 archive,
-                partition -> Long.MAX_VALUE,
+                server.carrier(ArchiveService.NONE),
                 ServiceObserver.NONE,
                 server.clock,
                 Duration.ofHours(1));
@@ -368,7 +368,7 @@ class RetentionServiceTest {
         assertThat(warningsOf(server.retention::round))
                 .singleElement()
                 .asString()
-                .contains("partition 0/0/0", "consumer 4294967295", "offset 5");
+                .contains("partition 0/0/0", "Consumer '4294967295'", "from offset 6");
         server.passes(Duration.ofMinutes(59));
         assertThat(warningsOf(server.retention::round)).isEmpty();
         server.passes(Duration.ofMinutes(1));

@@ -31,7 +31,13 @@ class UsageSurveyTest {
             server.catalogStore,
             server.logs,
             server.offsetStore,
-            new PartitionLags(server.openLogs, server.offsetStore, NOBODY_CLAIMS, server.retention, server.clock),
+            new PartitionLags(
+                    server.catalogStore,
+                    server.openLogs,
+                    server.offsetStore,
+                    NOBODY_CLAIMS,
+                    server.retention,
+                    server.clock),
             server.clock);
 
     @Test

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.keptlog.service.retention;
+package io.keptlog.service.carry;
 
+import com.github.benmanes.caffeine.cache.Cache;
+import com.github.benmanes.caffeine.cache.Caffeine;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.PartitionRef;
@@ -13,17 +15,33 @@ import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.GroupOptions.DeadLetterTopic;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.Format;
+import java.time.Duration;
 
-/** A dead letter that was retried holds back the retention of its copy until it is finished, because its original may be gone. Thread-safe. */
+/**
+ * For the dead letters whose originals a release before {@link Format#QUEUES} has deleted. Until {@link CarryCleaner} has carried them, one that was retried
+ * holds back the retention of its copy. Thread-safe.
+ */
 public final class RetriedCopies {
     private static final int ASKING_MAX_MILLIS = 5_000;
 
     private final Catalog catalog;
     private final ClaimRouter router;
 
+    /** The incarnations of the partitions that have no such dead letter any more. */
+    private final Cache<Long, Boolean> independent =
+            Caffeine.newBuilder().expireAfterAccess(Duration.ofDays(2)).build();
+
     public RetriedCopies(Catalog catalog, ClaimRouter router) {
         this.catalog = catalog;
         this.router = router;
+    }
+
+    boolean mayNeedCopies(PartitionSpec source) {
+        return independent.getIfPresent(source.incarnation()) == null;
+    }
+
+    void needsNoCopies(PartitionSpec source) {
+        independent.put(source.incarnation(), true);
     }
 
     /**
@@ -31,7 +49,7 @@ public final class RetriedCopies {
      *
      * @throws io.keptlog.domain.KeptlogException a group could not be asked
      */
-    public long oldestNeeded(PartitionSpec partition) {
+    long oldestNeeded(PartitionSpec partition) {
         PartitionRef ref = partition.ref();
         StreamEntry stream = catalog.state().streams().get(ref.streamId());
         long oldest = Long.MAX_VALUE;
@@ -44,7 +62,8 @@ public final class RetriedCopies {
             for (GroupEntry group : topic.groups().values()) {
                 DeadLetterTopic target = group.options().deadLetterTopic();
                 if (group.claimed() && target != null && target.topicId() == ref.topicId()) {
-                    for (PartitionSpec source : topic.specs()) {
+                    for (PartitionSpec source :
+                            topic.specs().stream().filter(this::mayNeedCopies).toList()) {
                         oldest = Math.min(
                                 oldest, router.call(source, group.id(), call, Deadline.inMillis(ASKING_MAX_MILLIS)));
                     }

@@ -1,0 +1,271 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.carry;
+
+import com.github.benmanes.caffeine.cache.Cache;
+import com.github.benmanes.caffeine.cache.Caffeine;
+import io.keptlog.domain.ConsumerKey;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.domain.claims.Unfinished;
+import io.keptlog.domain.message.BufferPool;
+import io.keptlog.service.OpenLogs;
+import io.keptlog.service.archive.ArchiveService;
+import io.keptlog.service.catalog.PartitionCreator;
+import io.keptlog.service.retention.Holder;
+import io.keptlog.service.retention.WaitingJobs;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
+import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.PartitionLog.LogStatus;
+import io.keptlog.storage.carry.CarryLog;
+import io.keptlog.storage.carry.CarryWriter;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Copies the messages that must outlive their segments into the partition's carry log. It changes nothing else, and answers only when the copies are durable.
+ * So after a crash, the next call at most copies them again. Thread-safe.
+ */
+public final class Carrier implements WaitingJobs {
+    /** One call reads no longer, so that other topics get their turn, and segments go before the next ones are copied. */
+    private static final int READING_MAX_MILLIS = 2_000;
+
+    private final Catalog catalog;
+    private final OpenLogs openLogs;
+    private final Needs needs;
+    private final PartitionCreator creator;
+    private final ArchiveService archive;
+    private final RetriedCopies retriedCopies;
+    private final BufferPool pool;
+    /** The events before this offset that are not due yet are in the carry log. Segments that wait for the archive are thus read only once. */
+    private final Cache<Opened, Long> scannedEnds =
+            Caffeine.newBuilder().expireAfterAccess(Duration.ofHours(1)).build();
+
+    private record Opened(long incarnation, long epoch) {}
+
+    public Carrier(
+            Catalog catalog,
+            OpenLogs openLogs,
+            Needs needs,
+            PartitionCreator creator,
+            ArchiveService archive,
+            RetriedCopies retriedCopies,
+            BufferPool pool) {
+        this.catalog = catalog;
+        this.openLogs = openLogs;
+        this.needs = needs;
+        this.creator = creator;
+        this.archive = archive;
+        this.retriedCopies = retriedCopies;
+        this.pool = pool;
+    }
+
+    @Override
+    public long backlogStart(PartitionLog log, GroupEntry group, long fromOffset, long endOffset) {
+        if (!catalog.uses(Format.QUEUES)) {
+            return fromOffset;
+        }
+        for (long from = Math.max(fromOffset, log.status().firstOffset()); from < endOffset; ) {
+            Unfinished page = needs.of(log.spec(), group, from, endOffset);
+            if (page.backlogOffset() < endOffset) {
+                return page.backlogOffset();
+            }
+            from = page.endOffset();
+        }
+        return endOffset;
+    }
+
+    @Override
+    public Cleared carry(PartitionLog log, long endOffset, boolean awaitsArchive) {
+        PartitionSpec spec = log.spec();
+        TopicEntry topic = needs.latestTopic(spec);
+        LogStatus status = log.status();
+        long first = status.firstOffset();
+        long end = Math.min(endOffset, retriedCopies.oldestNeeded(spec));
+        var pass = new Pass(topic, log, new Opened(spec.incarnation(), status.epoch()), first, end);
+        pass.run();
+        CarryLog carry = openLogs.carryLog(catalog, spec);
+        if (carry == null) {
+            return new Cleared(pass.reached, pass.outOfTime, pass.failure);
+        }
+        PartitionLog stored = carry.log();
+        if (carry.firstWrittenSince(0, first, pass.reached) < pass.reached) {
+            CarryWriter.awaitDurable(stored, stored.status().endOffset(), topic.options());
+        }
+        long safe = awaitsArchive
+                ? carry.firstWrittenSince(archive.deletableEnd(stored.spec()), first, pass.reached)
+                : pass.reached;
+        return new Cleared(safe, pass.outOfTime || safe < pass.reached, pass.failure);
+    }
+
+    /** One call's way through the due segments. */
+    private final class Pass {
+        private final TopicEntry topic;
+        private final PartitionLog log;
+        private final Opened opened;
+        private final long end;
+        private final Deadline enough = Deadline.inMillis(READING_MAX_MILLIS);
+        /** Everything before it that is needed is in the carry log. */
+        private long reached;
+
+        /** Whether the present page has had a message to copy. */
+        private boolean copying;
+
+        private boolean outOfTime;
+        private @Nullable KeptlogException failure;
+
+        Pass(TopicEntry topic, PartitionLog log, Opened opened, long first, long end) {
+            this.topic = topic;
+            this.log = log;
+            this.opened = opened;
+            this.reached = first;
+            this.end = end;
+        }
+
+        void run() {
+            long dueAfterMillis = needs.dueAfterMillis(topic, log, end);
+            try {
+                if (catalog.uses(Format.QUEUES)) {
+                    while (reached < end && carryPage(dueAfterMillis)) {
+                        scannedEnds.asMap().merge(opened, reached, Math::max);
+                    }
+                } else {
+                    stopAtFirstEventNotDue(dueAfterMillis);
+                }
+            } catch (KeptlogException e) {
+                // On a full disk, the segments before the first waiting job make the room for it.
+                failure = e;
+            }
+        }
+
+        private long scannedEnd() {
+            return Objects.requireNonNullElse(scannedEnds.getIfPresent(opened), 0L);
+        }
+
+        /** @return whether to go on */
+        private boolean carryPage(long dueAfterMillis) {
+            CarryLog carry = openLogs.carryLog(catalog, log.spec());
+            var writer = new CarryWriter(carry, this::createLog, topic.options(), pool, reached);
+            long scanned = Math.min(end, scannedEnd());
+            Needs.Page page = needs.page(topic, log.spec(), reached, reached < scanned ? scanned : end, dueAfterMillis);
+            // A group was reset a moment ago, and holds the rest.
+            long pageEnd = Math.min(page.endOffset(), page.unseenOffset());
+            if (pageEnd <= reached) {
+                return false;
+            }
+            if (pageEnd <= scanned && hasAll(carry, page, pageEnd)) {
+                reached = pageEnd;
+                return true;
+            }
+            if (enough.passed()) {
+                outOfTime = true;
+                return false;
+            }
+            long from = reached;
+            copying = false;
+            var scan = new SegmentScan(log, page.offsets());
+            long scanEnd = scan.run(from, pageEnd, enough, message -> {
+                if (page.includes(message.offset(), message.deliverAtMillis())) {
+                    if (!copying) {
+                        reached = message.offset();
+                    }
+                    copying = true;
+                    writer.add(message.offset(), message, message.attributes());
+                }
+                return true;
+            });
+            if (scanEnd > from) {
+                writer.finish(scanEnd);
+            }
+            reached = scanEnd;
+            return true;
+        }
+
+        private boolean hasAll(@Nullable CarryLog carry, Needs.Page page, long pageEnd) {
+            Set<Long> carried = carry == null || page.offsets().length == 0
+                    ? Set.of()
+                    : carry.list(reached, pageEnd).stream()
+                            .map(CarryLog.Entry::offset)
+                            .collect(Collectors.toSet());
+            return Arrays.stream(page.offsets()).allMatch(offset -> offset >= pageEnd || carried.contains(offset));
+        }
+
+        private CarryLog createLog() {
+            return Carrier.this.createLog(log.spec());
+        }
+
+        /** A broker of an earlier release could not read a carry log, so such an event keeps its segment. Groups keep theirs by their offsets. */
+        private void stopAtFirstEventNotDue(long dueAfterMillis) {
+            reached = Math.clamp(scannedEnd(), reached, Math.max(reached, end));
+            reached = new SegmentScan(log, new long[0])
+                    .run(reached, end, enough, message -> message.deliverAtMillis() <= dueAfterMillis);
+            scannedEnds.asMap().merge(opened, reached, Math::max);
+            outOfTime = reached < end && enough.passed();
+        }
+    }
+
+    CarryLog createLog(PartitionSpec partition) {
+        creator.addCarryLog(partition);
+        CarryLog created = openLogs.carryLog(catalog, partition);
+        if (created == null) {
+            throw new KeptlogException(
+                    ErrorCode.PARTITION_NOT_FOUND, "Partition " + partition.ref() + " was deleted or purged.");
+        }
+        return created;
+    }
+
+    @Override
+    public long carriedBytes(TopicEntry topic) {
+        return topic.carrySpecs().stream()
+                .map(openLogs::statusNow)
+                .filter(Objects::nonNull)
+                .mapToLong(LogStatus::sizeBytes)
+                .sum();
+    }
+
+    /** Of the partition with the largest carry log. */
+    @Override
+    public @Nullable Holder oldestCarried(TopicEntry topic) {
+        PartitionSpec largest = null;
+        long largestBytes = 0;
+        for (PartitionSpec carrySpec : topic.carrySpecs()) {
+            LogStatus status = openLogs.statusNow(carrySpec);
+            if (status != null && status.sizeBytes() > largestBytes) {
+                largest = topic.spec(topic.partitions().get(carrySpec.ref().visibleId()));
+                largestBytes = status.sizeBytes();
+            }
+        }
+        CarryLog carry = largest == null ? null : openLogs.carryLog(catalog, largest);
+        LogStatus status = largest == null ? null : openLogs.statusNow(largest);
+        if (largest == null || carry == null || status == null || carry.firstOffset() >= status.firstOffset()) {
+            return null;
+        }
+        int partitionId = largest.ref().partitionId();
+        Holder oldest = null;
+        for (GroupEntry group : topic.groups().values()) {
+            long[] jobs = group.claimed()
+                    ? needs.of(largest, group, 0, status.firstOffset()).offsets()
+                    : new long[0];
+            if (jobs.length > 0 && (oldest == null || jobs[0] < oldest.offset())) {
+                var key = new ConsumerKey(ConsumerKey.Kind.CONSUMER_GROUP, group.id(), group.name());
+                oldest = new Holder(Holder.Kind.CARRIED, key, partitionId, jobs[0], jobs[0]);
+            }
+        }
+        if (oldest != null) {
+            return oldest;
+        }
+        return carry.list(0, carry.endOfBatches(0, 1)).stream()
+                .filter(entry -> entry.deliverAtMillis() > 0)
+                .findFirst()
+                .map(entry -> new Holder(Holder.Kind.CARRIED, null, partitionId, entry.offset(), entry.offset()))
+                .orElse(null);
+    }
+}

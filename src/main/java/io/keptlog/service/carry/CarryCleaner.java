@@ -1,0 +1,298 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.carry;
+
+import com.github.benmanes.caffeine.cache.Cache;
+import com.github.benmanes.caffeine.cache.Caffeine;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.PeriodicTask;
+import io.keptlog.domain.catalog.StreamEntry;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.service.OpenLogs;
+import io.keptlog.service.archive.ArchiveService;
+import io.keptlog.service.groups.JobMessages;
+import io.keptlog.service.retention.DeletionGuard;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
+import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.PartitionLog.LogStatus;
+import io.keptlog.storage.carry.CarryLog;
+import io.keptlog.storage.carry.CarryLog.Entry;
+import io.keptlog.storage.carry.CarryWriter;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Gives back the space of carried messages that nobody needs any more. When they are more than half of a carry log, the others are written again, and the old
+ * segments are deleted as soon as the new ones are durable and archived. So all rewriting together writes less than was carried, however long a job waits,
+ * and a crash leaves a message twice at worst.
+ *
+ * <p>It also carries the dead letters whose originals an earlier release has deleted, from their copies.
+ */
+public final class CarryCleaner implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(CarryCleaner.class);
+    private static final int PAGE_BATCHES = 64;
+    /** Counting what is needed takes at most one part in so many of the time. */
+    private static final int PAUSE_FACTOR = 50;
+    /** A count that is quicker than this is made in every round. */
+    private static final long QUICK_NANOS = Duration.ofMillis(200).toNanos();
+
+    private static final Duration SEAL_WAIT = Duration.ofSeconds(5);
+
+    private final Catalog catalog;
+    private final OpenLogs openLogs;
+    private final Needs needs;
+    private final Carrier carrier;
+    private final RetriedCopies retriedCopies;
+    private final DeletionGuard guard;
+    private final ArchiveService archive;
+    private final BufferPool pool;
+    private final PeriodicTask task;
+    /** By the incarnation of the partition. */
+    private final Cache<Long, Progress> progress =
+            Caffeine.newBuilder().expireAfterAccess(Duration.ofDays(2)).build();
+
+    private static final class Progress {
+        Deadline nextCount = Deadline.inMillis(0);
+
+        @Nullable
+        Rewritten rewritten;
+
+        @Nullable
+        String failure;
+    }
+
+    /** The segments before the first position can go when everything before the end position is safe. */
+    private record Rewritten(long firstUsedPosition, long endPosition) {}
+
+    public CarryCleaner(
+            Catalog catalog,
+            OpenLogs openLogs,
+            Needs needs,
+            Carrier carrier,
+            RetriedCopies retriedCopies,
+            DeletionGuard guard,
+            ArchiveService archive,
+            BufferPool pool,
+            Duration interval) {
+        this.catalog = catalog;
+        this.openLogs = openLogs;
+        this.needs = needs;
+        this.carrier = carrier;
+        this.retriedCopies = retriedCopies;
+        this.guard = guard;
+        this.archive = archive;
+        this.pool = pool;
+        this.task = new PeriodicTask("carry-cleaner", interval, this::round);
+    }
+
+    /** @param delay before the first round */
+    public void start(Duration delay) {
+        task.start(delay);
+    }
+
+    @Override
+    public void close() {
+        task.close();
+    }
+
+    public synchronized void round() {
+        if (!catalog.uses(Format.QUEUES)) {
+            return;
+        }
+        for (StreamEntry stream : catalog.state().streams().values()) {
+            for (TopicEntry topic : stream.topics().values()) {
+                boolean claimed = topic.groups().values().stream().anyMatch(GroupEntry::claimed);
+                for (TopicEntry.PartitionEntry partition : topic.partitions()) {
+                    if (claimed || partition.hasCarryLog()) {
+                        visit(topic.spec(partition), topic.carrySpec(partition));
+                    }
+                }
+            }
+        }
+    }
+
+    /** A partition that is damaged or out of reach must not keep the others from being cleaned. */
+    private void visit(PartitionSpec partition, @Nullable PartitionSpec carrySpec) {
+        Progress state = progress.get(partition.incarnation(), incarnation -> new Progress());
+        try {
+            PartitionLog log = openLogs.findNow(partition);
+            if (log != null && retriedCopies.mayNeedCopies(partition)) {
+                adoptCopies(log);
+                retriedCopies.needsNoCopies(partition);
+            }
+            PartitionLog stored = carrySpec == null ? null : openLogs.findNow(carrySpec);
+            if (log != null && stored != null && stored.isOwnedHere()) {
+                clean(log, stored, state);
+            }
+            state.failure = null;
+        } catch (KeptlogException e) {
+            if (!e.reason().equals(state.failure) && catalog.state().has(partition)) {
+                LOG.warn("partition {}: its carried messages are not cleaned up now. {}", partition.ref(), e.reason());
+            }
+            state.failure = e.reason();
+        }
+    }
+
+    private void clean(PartitionLog log, PartitionLog stored, Progress state) {
+        LogStatus status = stored.status();
+        if (state.rewritten == null && status.messages() > 0 && state.nextCount.passed()) {
+            TopicEntry topic = needs.latestTopic(log.spec());
+            long began = System.nanoTime();
+            long neededBytes = neededBytes(topic, log);
+            long took = System.nanoTime() - began;
+            state.nextCount = Deadline.inNanos(took < QUICK_NANOS ? 0 : PAUSE_FACTOR * took);
+            if (status.sizeBytes() + status.savedBytes() > 2 * neededBytes) {
+                state.rewritten = rewrite(topic, log, stored);
+            }
+        }
+        Rewritten rewritten = state.rewritten;
+        if (rewritten != null && archive.deletableEnd(stored.spec()) >= rewritten.endPosition) {
+            CarryWriter.awaitDurable(
+                    stored, rewritten.endPosition, needs.latestTopic(log.spec()).options());
+            state.rewritten = null;
+            stored.deleteSegments(rewritten.firstUsedPosition, Gap.Reason.RETENTION);
+        }
+    }
+
+    private CarryLog carryLog(PartitionLog log) {
+        CarryLog carry = openLogs.carryLog(catalog, log.spec());
+        if (carry == null) {
+            throw new KeptlogException(
+                    ErrorCode.PARTITION_NOT_FOUND, "Partition " + log.spec().ref() + " was deleted or purged.");
+        }
+        carry.requireUndamaged();
+        return carry;
+    }
+
+    private long neededBytes(TopicEntry topic, PartitionLog log) {
+        CarryLog carry = carryLog(log);
+        long first = log.status().firstOffset();
+        long dueAfterMillis = needs.dueAfterMillis(topic, log, first);
+        long bytes = 0;
+        for (long from = carry.firstOffset(); carry.has(from); ) {
+            Needs.Page page =
+                    needs.page(topic, log.spec(), from, carry.endOfBatches(from, PAGE_BATCHES), dueAfterMillis);
+            bytes += CarryWriter.storedBytes(needed(carry, from, page, first));
+            from = page.endOffset();
+        }
+        return bytes;
+    }
+
+    /** @param firstInPlace the carrier relies on the copies from this offset on, whose segments it is about to delete */
+    private static List<Entry> needed(CarryLog carry, long fromOffset, Needs.Page page, long firstInPlace) {
+        return carry.list(fromOffset, page.endOffset()).stream()
+                .filter(entry ->
+                        entry.offset() >= firstInPlace || page.includes(entry.offset(), entry.deliverAtMillis()))
+                .toList();
+    }
+
+    private Rewritten rewrite(TopicEntry topic, PartitionLog log, PartitionLog stored) {
+        guard.requireNoDoubt(log.spec());
+        guard.requireRestoreSeen(log.spec());
+        stored.sealActive(Deadline.in(SEAL_WAIT));
+        long first = log.status().firstOffset();
+        long dueAfterMillis = needs.dueAfterMillis(topic, log, first);
+        CarryLog carry = carryLog(log);
+        // What the carrier adds meanwhile is new already.
+        long end = carry.endOfBatches(0, Integer.MAX_VALUE);
+        for (long from = carry.firstOffset(); from < end; ) {
+            var writer = new CarryWriter(carry, () -> carry, topic.options(), pool, from);
+            Needs.Page page = needs.page(
+                    needs.latestTopic(log.spec()),
+                    log.spec(),
+                    from,
+                    Math.min(end, carry.endOfBatches(from, PAGE_BATCHES)),
+                    dueAfterMillis);
+            guard.requireNoDoubt(log.spec());
+            write(writer, log, page, needed(carry, from, page, first), new long[0]);
+            from = page.endOffset();
+        }
+        return new Rewritten(carry.firstUsedPosition(), stored.status().endOffset());
+    }
+
+    /** Those whose copies are gone or damaged are left to their groups. */
+    private void adoptCopies(PartitionLog log) {
+        long first = log.status().firstOffset();
+        if (first == 0) {
+            return;
+        }
+        TopicEntry topic = needs.latestTopic(log.spec());
+        for (long from = 0; from < first; ) {
+            CarryLog carry = openLogs.carryLog(catalog, log.spec());
+            var writer = new CarryWriter(carry, () -> carrier.createLog(log.spec()), topic.options(), pool, from);
+            long to =
+                    carry == null || !carry.has(from) ? first : Math.min(first, carry.endOfBatches(from, PAGE_BATCHES));
+            Needs.Page page = needs.page(topic, log.spec(), from, to, 0);
+            List<Entry> carried =
+                    carry == null || page.copies().isEmpty() ? List.of() : carry.list(from, page.endOffset());
+            Set<Long> lacking = new HashSet<>(page.copies().keySet());
+            lacking.removeIf(offset -> offset >= page.endOffset());
+            carried.forEach(entry -> lacking.remove(entry.offset()));
+            lacking.removeIf(offset -> !canRead(log, offset, page));
+            if (!lacking.isEmpty()) {
+                if (carry != null) {
+                    carry.requireUndamaged();
+                }
+                write(
+                        writer,
+                        log,
+                        page,
+                        carried,
+                        lacking.stream().mapToLong(Long::longValue).toArray());
+            }
+            from = page.endOffset();
+        }
+        CarryLog carry = openLogs.carryLog(catalog, log.spec());
+        if (carry != null) {
+            CarryWriter.awaitDurable(carry.log(), carry.log().status().endOffset(), topic.options());
+        }
+    }
+
+    private boolean canRead(PartitionLog log, long offset, Needs.Page page) {
+        try {
+            return new JobMessages(catalog, openLogs, log, new long[] {offset}, page.copies())
+                    .missing()
+                    .isEmpty();
+        } catch (KeptlogException e) {
+            if (e.code() != ErrorCode.PARTITION_DAMAGED) {
+                throw e;
+            }
+            LOG.warn(
+                    "partition {}: dead letter {} cannot be carried. {}",
+                    log.spec().ref(),
+                    offset,
+                    e.reason());
+            return false;
+        }
+    }
+
+    private void write(CarryWriter writer, PartitionLog log, Needs.Page page, List<Entry> kept, long[] fromCopies) {
+        long[] offsets = LongStream.concat(kept.stream().mapToLong(Entry::offset), Arrays.stream(fromCopies))
+                .sorted()
+                .toArray();
+        Set<Long> unwritten = kept.stream().map(Entry::offset).collect(Collectors.toCollection(HashSet::new));
+        new JobMessages(catalog, openLogs, log, offsets, page.copies()).forEach((index, message, attributes) -> {
+            writer.add(offsets[index], message, attributes);
+            unwritten.remove(offsets[index]);
+        });
+        if (!unwritten.isEmpty()) {
+            throw KeptlogException.retryable(
+                    ErrorCode.TRANSIENT_NOT_ACCEPTED, "Carried messages have changed while they were read.", 1);
+        }
+        writer.finish(page.endOffset());
+    }
+}

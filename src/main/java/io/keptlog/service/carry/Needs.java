@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.carry;
+
+import io.keptlog.claims.ClaimRouter;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability.Visibility;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.DeadLetterCopy;
+import io.keptlog.domain.claims.Unfinished;
+import io.keptlog.domain.message.Slice;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.PartitionLog;
+import java.time.InstantSource;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.LongStream;
+
+/** Finds out which messages of a partition must outlive their segments: the jobs of its groups, and the events that have not had their time. Thread-safe. */
+public final class Needs {
+    private static final int ASKING_MAX_MILLIS = 5_000;
+
+    private final Catalog catalog;
+    private final ClaimRouter router;
+    private final InstantSource clock;
+
+    public Needs(Catalog catalog, ClaimRouter router, InstantSource clock) {
+        this.catalog = catalog;
+        this.router = router;
+        this.clock = clock;
+    }
+
+    /** With the groups that other brokers have just made. */
+    TopicEntry latestTopic(PartitionSpec partition) {
+        var state = catalog.latest();
+        TopicEntry topic =
+                state.findTopic(partition.ref().streamId(), partition.ref().topicId());
+        if (topic == null || !state.has(partition)) {
+            throw new KeptlogException(
+                    ErrorCode.PARTITION_NOT_FOUND, "Partition " + partition.ref() + " was deleted or purged.");
+        }
+        return topic;
+    }
+
+    /** The reply ends behind {@code fromOffset}, which must be below {@code toOffset}. */
+    Unfinished of(PartitionSpec partition, GroupEntry group, long fromOffset, long toOffset) {
+        var deadline = Deadline.inMillis(ASKING_MAX_MILLIS);
+        var call = new ClaimCall.ListUnfinished(fromOffset, toOffset);
+        do {
+            Unfinished reply = router.call(partition, group.id(), call, Deadline.inMillis(ASKING_MAX_MILLIS));
+            if (reply.endOffset() > fromOffset) {
+                return reply;
+            }
+        } while (!deadline.passed());
+        throw KeptlogException.retryable(
+                ErrorCode.TRANSIENT_NOT_ACCEPTED, "Group '" + group.name() + "' is still reading its jobs.", 1);
+    }
+
+    /**
+     * What all groups together need in the first part of a range; see {@link Unfinished}.
+     *
+     * @param dueAfterMillis an event whose time is later is needed too, for the groups that have not begun
+     */
+    record Page(
+            long[] offsets, long endOffset, long unseenOffset, Map<Long, DeadLetterCopy> copies, long dueAfterMillis) {
+        boolean includes(long offset, long deliverAtMillis) {
+            return deliverAtMillis > dueAfterMillis
+                    || offset >= unseenOffset
+                    || Arrays.binarySearch(offsets, offset) >= 0;
+        }
+    }
+
+    /** @param dueAfterMillis from {@link #dueAfterMillis} */
+    Page page(TopicEntry topic, PartitionSpec partition, long fromOffset, long toOffset, long dueAfterMillis) {
+        var offsets = LongStream.builder();
+        Map<Long, DeadLetterCopy> copies = new HashMap<>();
+        long end = toOffset;
+        long unseen = Long.MAX_VALUE;
+        for (GroupEntry group : topic.groups().values()) {
+            if (group.claimed()) {
+                Unfinished one = of(partition, group, fromOffset, end);
+                Arrays.stream(one.offsets()).forEach(offsets);
+                copies.putAll(one.copies());
+                end = Math.min(end, one.endOffset());
+                unseen = Math.min(unseen, one.unseenOffset());
+            }
+        }
+        long pageEnd = end;
+        return new Page(
+                offsets.build().filter(o -> o < pageEnd).sorted().distinct().toArray(),
+                pageEnd,
+                unseen,
+                copies,
+                dueAfterMillis);
+    }
+
+    /**
+     * Events that are due after this Unix time are kept. Once every group claims, those see to their own jobs, and it is the present. Until then the first
+     * worker may be late, so an event stays about as long as a message would that was appended at its time.
+     *
+     * @param keptOffset the oldest message that stays in the partition
+     */
+    long dueAfterMillis(TopicEntry topic, PartitionLog log, long keptOffset) {
+        long now = clock.millis();
+        TopicOptions options = topic.options();
+        if (!options.hasRetention()
+                || (!topic.groups().isEmpty()
+                        && topic.groups().values().stream().allMatch(GroupEntry::claimed))) {
+            return now;
+        }
+        long expired = options.messageExpiryMicros() == TopicOptions.NEVER
+                ? 0
+                : Math.max(0, now - Long.divideUnsigned(options.messageExpiryMicros(), 1_000));
+        if (options.maxTopicSizeBytes() == TopicOptions.UNLIMITED) {
+            return expired;
+        }
+        try (Slice oldest = log.read(keptOffset, 1, 1, Visibility.TOPIC)) {
+            return oldest.count() == 0
+                    ? expired
+                    : Math.clamp(
+                            TimeUnit.MICROSECONDS.toMillis(
+                                    oldest.runs().getFirst().appendTimeMicros()),
+                            expired,
+                            now);
+        } catch (KeptlogException e) {
+            if (e.code() != ErrorCode.PARTITION_DAMAGED) {
+                throw e;
+            }
+            return expired;
+        }
+    }
+}

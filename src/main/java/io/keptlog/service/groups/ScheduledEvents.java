@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.groups;
+
+import io.keptlog.claims.ClaimRouter;
+import io.keptlog.claims.GroupStart;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability.Visibility;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.Unfinished;
+import io.keptlog.domain.message.RecordReader;
+import io.keptlog.domain.message.Slice;
+import io.keptlog.service.OpenLogs;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.carry.CarryLog;
+import java.time.InstantSource;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Counts the events that a group passes if it starts at some time, although they are not due yet. Thread-safe. */
+public final class ScheduledEvents {
+    private static final Logger LOG = LoggerFactory.getLogger(ScheduledEvents.class);
+    private static final int COUNTING_MAX_MILLIS = 2_000;
+    private static final int READ_MESSAGES = 100_000;
+    private static final long READ_BYTES = 1 << 20;
+
+    private final Catalog catalog;
+    private final OpenLogs openLogs;
+    private final ClaimRouter router;
+    private final InstantSource clock;
+
+    public ScheduledEvents(Catalog catalog, OpenLogs openLogs, ClaimRouter router, InstantSource clock) {
+        this.catalog = catalog;
+        this.openLogs = openLogs;
+        this.router = router;
+        this.clock = clock;
+    }
+
+    /** @param complete false if there may be more: the time was too short, or a partition could not be read */
+    public record Count(long events, boolean complete) {
+        public static final Count NONE = new Count(0, true);
+
+        /** For a warning; null if none is needed. */
+        public @Nullable String text() {
+            if (complete && events == 0) {
+                return null;
+            }
+            String some = events == 0
+                    ? "Not all older messages could be checked. Any that are scheduled for later"
+                    : (complete ? "" : "At least ") + events + (events == 1 ? " event that is" : " events that are")
+                            + " scheduled for later";
+            return some + " will not run, because the group starts behind them. To keep them, use keep_scheduled.";
+        }
+    }
+
+    /** Those that were appended before the time, and that the group has not finished. */
+    public Count before(long startMicros, TopicEntry topic, GroupEntry group) {
+        if (startMicros == GroupOptions.FIRST) {
+            return Count.NONE;
+        }
+        var counter = new Counter(startMicros, group);
+        for (PartitionSpec partition : topic.specs()) {
+            try {
+                counter.count(openLogs.require(partition, counter.enough, ErrorCode.TRANSIENT_NOT_ACCEPTED));
+            } catch (KeptlogException e) {
+                LOG.debug("Scheduled events are not counted: partition={}: {}", partition.ref(), e.reason());
+                counter.complete = false;
+            }
+        }
+        return new Count(counter.events, counter.complete);
+    }
+
+    /** Whether a group that starts at this time must also look among the carried messages. */
+    boolean mayBeCarried(long startMicros, PartitionLog log) {
+        CarryLog carry = openLogs.carryLog(catalog, log.spec());
+        return carry != null && carry.hasSince(startMicros);
+    }
+
+    private final class Counter {
+        private final long startMicros;
+        private final GroupEntry group;
+        private final long nowMillis = clock.millis();
+        private final Deadline enough = Deadline.inMillis(COUNTING_MAX_MILLIS);
+        private long events;
+        private boolean complete = true;
+
+        Counter(long startMicros, GroupEntry group) {
+            this.startMicros = startMicros;
+            this.group = group;
+        }
+
+        private boolean hasTime() {
+            complete &= !enough.passed();
+            return !enough.passed();
+        }
+
+        void count(PartitionLog log) {
+            long end = hasTime() ? GroupStart.offset(startMicros, log) : 0;
+            if (!group.claimed()) {
+                count(log, 0, end);
+                return;
+            }
+            for (long from = 0; from < end && hasTime(); ) {
+                Unfinished page = router.call(
+                        log.spec(),
+                        group.id(),
+                        new ClaimCall.ListUnfinished(from, end),
+                        Deadline.inMillis(COUNTING_MAX_MILLIS));
+                long[] jobs = page.offsets();
+                if (jobs.length > 0) {
+                    new JobMessages(catalog, openLogs, log, jobs, page.copies())
+                            .forEach((index, message, attributes) ->
+                                    add(message.timestampMicros(), message.deliverAtMillis()));
+                }
+                count(log, Math.max(from, page.unseenOffset()), page.endOffset());
+                from = page.endOffset();
+            }
+        }
+
+        private void count(PartitionLog log, long from, long to) {
+            for (long at = from; at < to && hasTime(); ) {
+                try (Slice slice = log.read(at, (int) Math.min(READ_MESSAGES, to - at), READ_BYTES, Visibility.TOPIC)) {
+                    Slice.Gap gap = slice.gap();
+                    if (gap != null) {
+                        countCarried(log, gap.fromOffset(), Math.min(to, gap.toOffset()));
+                    }
+                    for (Slice.RecordRun run : slice.runs()) {
+                        for (var message = new RecordReader(run); message.next() && message.offset() < to; ) {
+                            add(message.timestampMicros(), message.deliverAtMillis());
+                        }
+                    }
+                    at = slice.nextOffset() > at ? slice.nextOffset() : to;
+                }
+            }
+        }
+
+        private void countCarried(PartitionLog log, long from, long to) {
+            CarryLog carry = openLogs.carryLog(catalog, log.spec());
+            for (long at = from; carry != null && at < to && carry.has(at) && hasTime(); ) {
+                long end = Math.min(to, carry.endOfBatches(at, 1));
+                carry.list(at, end).forEach(entry -> add(entry.appendMicros(), entry.deliverAtMillis()));
+                at = end;
+            }
+        }
+
+        private void add(long appendMicros, long deliverAtMillis) {
+            events += appendMicros < startMicros && deliverAtMillis > nowMillis ? 1 : 0;
+        }
+    }
+}

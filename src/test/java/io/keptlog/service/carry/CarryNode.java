@@ -1,0 +1,343 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.service.carry;
+
+import static io.keptlog.service.ServiceFixture.id;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.keptlog.claims.ClaimCoordinator;
+import io.keptlog.claims.ClaimEnvironment;
+import io.keptlog.claims.ClaimRouter;
+import io.keptlog.claims.Now;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.ServiceObserver;
+import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.Permissions;
+import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
+import io.keptlog.domain.catalog.UserEntry;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.ClaimCall.Decide.Action;
+import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
+import io.keptlog.domain.claims.JobState;
+import io.keptlog.domain.claims.Progress;
+import io.keptlog.domain.message.BatchBuilder;
+import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
+import io.keptlog.durability.DurabilityStrategy.PersistedStrategy;
+import io.keptlog.durability.DurabilityStrategy.ReplicatedStrategy;
+import io.keptlog.service.OpenLogs;
+import io.keptlog.service.WaitingClients;
+import io.keptlog.service.archive.ArchiveService;
+import io.keptlog.service.catalog.CatalogService;
+import io.keptlog.service.catalog.DeletionWorker;
+import io.keptlog.service.catalog.PartitionCreator;
+import io.keptlog.service.groups.ClaimService;
+import io.keptlog.service.groups.ClaimService.ClaimRequest;
+import io.keptlog.service.groups.ClaimService.Claimed;
+import io.keptlog.service.groups.ClaimService.GroupName;
+import io.keptlog.service.groups.DeadLetterService;
+import io.keptlog.service.groups.GroupReset;
+import io.keptlog.service.groups.GroupService;
+import io.keptlog.service.groups.JobService;
+import io.keptlog.service.groups.LocalClaims;
+import io.keptlog.service.groups.ScheduledEvents;
+import io.keptlog.service.read.OffsetService;
+import io.keptlog.service.retention.DeletionGuard;
+import io.keptlog.service.retention.RetentionService;
+import io.keptlog.service.send.ProduceService;
+import io.keptlog.storage.PartitionLog;
+import io.keptlog.storage.StoreNode;
+import io.keptlog.storage.file.SimulatedFiles;
+import io.keptlog.storage.log.LogSettings;
+import java.lang.foreign.ValueLayout;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+
+/**
+ * The services of groups and retention over the real store on a simulated disk, with a clock that the test turns. Topic 0 has the jobs, in segments of 4 KiB,
+ * and topic 1 takes dead letters. Nothing runs in the background.
+ */
+final class CarryNode implements AutoCloseable {
+    static final Path DATA = SimulatedFiles.ROOT.resolve("data");
+    static final PartitionRef JOBS = new PartitionRef(0, 0, 0);
+    private static final Duration PATIENCE = Duration.ofSeconds(30);
+    private static final BufferPool POOL = new BufferPool();
+
+    final Random random;
+    SimulatedFiles disk;
+    StoreNode store;
+    ArchiveService archive = ArchiveService.NONE;
+    CatalogService catalog;
+    GroupService groups;
+    GroupReset resets;
+    RetentionService retention;
+    CarryCleaner cleaner;
+    volatile long wallMillis = 1_800_000_000_000L;
+
+    private final InstantSource clock = () -> Instant.ofEpochMilli(wallMillis);
+    private ClaimCoordinator coordinator;
+    private ClaimRouter router;
+    private ClaimService claims;
+    private JobService jobs;
+    private DeadLetterService deadLetters;
+    private long millis = 1;
+    private int boots;
+
+    /** All that a worker sees of a message. */
+    record Message(
+            long offset, long id, long appendMicros, String key, String header, long deliverAt, String payload) {}
+
+    record Claim(String group, String id, List<Message> messages, int[] deliveries) {
+        List<Long> offsets() {
+            return messages.stream().map(Message::offset).toList();
+        }
+    }
+
+    CarryNode(long seed, long expiryMicros, long maxBytes) {
+        random = new Random(seed);
+        disk = new SimulatedFiles(seed, SimulatedFiles.Options.HARSH);
+        start();
+        store.catalog.change(state -> new CatalogChange.UserCreated(
+                new UserEntry(0, 1, "root", "hash", true, 0, null, Permissions.ROOT, new TreeMap<>())));
+        store.create(Durability.PERSISTED, random);
+        store.create(Durability.PERSISTED, random);
+        var options = new TopicOptions(
+                TopicOptions.Compression.NONE,
+                expiryMicros,
+                maxBytes,
+                4096,
+                Durability.PERSISTED,
+                Durability.REPLICATED,
+                1024,
+                1 << 20,
+                false,
+                Set.of());
+        store.catalog.change(state -> new CatalogChange.TopicUpdated(0, 0, "jobs", options));
+    }
+
+    private void start() {
+        store = new StoreNode(
+                disk,
+                DATA,
+                Thread.ofPlatform().daemon().factory(),
+                clock,
+                LogSettings.defaults().withFlushAgeMillis(3_600_000));
+        var strategies = new DurabilityStrategies(new ReplicatedStrategy(), new PersistedStrategy());
+        var openLogs = new OpenLogs(store.store);
+        var creator = new PartitionCreator(store.catalog, store.store, openLogs);
+        catalog = new CatalogService(
+                store.catalog,
+                openLogs,
+                creator,
+                new DeletionWorker(store.catalog, store.store, store.offsets),
+                clock,
+                Optional.empty());
+        groups = new GroupService(store.catalog, store.offsets, clock, 20);
+        deadLetters = new DeadLetterService(
+                store.catalog,
+                openLogs,
+                new ProduceService(
+                        store.catalog, openLogs, ArchiveService.NONE, strategies, ServiceObserver.NONE, PATIENCE),
+                POOL);
+        coordinator = new ClaimCoordinator(new ClaimEnvironment(
+                store.catalog,
+                strategies,
+                () -> deadLetters,
+                () -> new Now(millis, wallMillis),
+                () -> random,
+                "boot " + boots,
+                1L << 30,
+                PATIENCE));
+        router = new LocalClaims(openLogs, store.offsets::claims, coordinator);
+        claims = new ClaimService(store.catalog, openLogs, router, new WaitingClients(10, 10), PATIENCE);
+        jobs = new JobService(store.catalog, openLogs, router, claims, PATIENCE);
+        resets = new GroupReset(
+                groups,
+                new OffsetService(store.catalog, openLogs, store.offsets, strategies, PATIENCE),
+                openLogs,
+                new ScheduledEvents(store.catalog, openLogs, router, clock),
+                clock,
+                PATIENCE);
+        var needs = new Needs(store.catalog, router, clock);
+        var copies = new RetriedCopies(store.catalog, router);
+        var carrier = new Carrier(store.catalog, openLogs, needs, creator, archive, copies, POOL);
+        retention = new RetentionService(
+                store.catalog,
+                openLogs,
+                store.offsets,
+                store.reports,
+                archive,
+                carrier,
+                ServiceObserver.NONE,
+                clock,
+                Duration.ofHours(1));
+        cleaner = new CarryCleaner(
+                store.catalog,
+                openLogs,
+                needs,
+                carrier,
+                copies,
+                new DeletionGuard(store.catalog, store.reports, archive),
+                archive,
+                POOL,
+                Duration.ofHours(1));
+    }
+
+    void kill() {
+        disk = disk.processKill();
+        store.close();
+        start();
+    }
+
+    void cutPower() {
+        disk = disk.powerCut(random);
+        store.close();
+        boots++;
+        start();
+    }
+
+    @Override
+    public void close() {
+        store.close();
+    }
+
+    void passes(Duration time) {
+        millis += time.toMillis();
+        wallMillis = clock.instant().plus(time).toEpochMilli();
+        coordinator.tick();
+    }
+
+    void cleanUp() {
+        retention.round();
+        cleaner.round();
+    }
+
+    TopicEntry topic() {
+        return store.catalog.state().findTopic(0, 0);
+    }
+
+    PartitionLog log() {
+        return store.store.find(JOBS);
+    }
+
+    long first() {
+        return log().status().firstOffset();
+    }
+
+    /** Null if there is none. */
+    PartitionLog carryLog() {
+        PartitionSpec spec = store.catalog.state().findCarryLog(log().spec());
+        return spec == null ? null : store.store.find(spec.ref());
+    }
+
+    long carriedBytes() {
+        return carryLog() == null ? 0 : carryLog().status().sizeBytes();
+    }
+
+    static GroupName name(String group) {
+        return new GroupName(id(0), id(0), new Identifier.Name(group));
+    }
+
+    void group(String name, String... options) {
+        Map<String, String> all = new TreeMap<>(Map.of("pause_after", "0"));
+        for (int i = 0; i < options.length; i += 2) {
+            all.put(options[i], options[i + 1]);
+        }
+        groups.create(id(0), id(0), name, all, 0);
+    }
+
+    /** A message of about 300 bytes, persisted. */
+    Message send(String key, long deliverAtMillis) {
+        String payload = Long.toString(random.nextLong()).repeat(10);
+        String header = "h" + random.nextInt();
+        long id = random.nextLong();
+        try (var batch = new BatchBuilder(POOL, 1024)) {
+            batch.attributes(new EventAttributes(
+                            key.getBytes(UTF_8),
+                            null,
+                            List.of(new EventAttributes.Header("trace".getBytes(UTF_8), header.getBytes(UTF_8))))
+                    .withDeliverAt(deliverAtMillis));
+            batch.begin();
+            batch.payload(payload.getBytes(UTF_8), 0, payload.length());
+            batch.end(0, id, 0);
+            PartitionLog.Appended appended = log().append(batch.build(), Deadline.in(PATIENCE));
+            appended.awaitPersisted(Deadline.in(PATIENCE));
+            try (var slice = log().read(appended.baseOffset(), 1, 1, Durability.Visibility.TOPIC)) {
+                long micros = slice.runs().getFirst().appendTimeMicros();
+                return new Message(appended.baseOffset(), id, micros, key, header, deliverAtMillis, payload);
+            }
+        }
+    }
+
+    /** Null if there is nothing to claim. */
+    Claim claim(String group, int max) {
+        Claimed claimed = claims.claim(
+                new ClaimRequest(name(group), 0, max, null, Long.MAX_VALUE, Duration.ZERO, null, null), Runnable::run);
+        if (claimed == null) {
+            return null;
+        }
+        var messages = new ArrayList<Message>();
+        var gaps = claimed.messages()
+                .forEach((index, message, attributes) -> messages.add(new Message(
+                        claimed.grant().offsets()[index],
+                        message.idLow(),
+                        message.timestampMicros(),
+                        new String(attributes.key(), UTF_8),
+                        new String(attributes.headers().getFirst().value(), UTF_8),
+                        message.deliverAtMillis(),
+                        new String(
+                                message.records()
+                                        .asSlice(message.payloadPosition(), message.payloadLength())
+                                        .toArray(ValueLayout.JAVA_BYTE),
+                                UTF_8))));
+        if (!gaps.isEmpty()) {
+            throw new AssertionError("a claim lacks messages: " + gaps);
+        }
+        return new Claim(group, claimed.claimId(), messages, claimed.grant().deliveries());
+    }
+
+    void ack(Claim claim) {
+        claims.settle(name(claim.group), claim.id, token -> new ClaimCall.Acknowledge(0, token, null));
+    }
+
+    void release(Claim claim, Outcome outcome, Long delayMillis) {
+        claims.settle(
+                name(claim.group),
+                claim.id,
+                token -> new ClaimCall.Release(0, token, outcome, null, delayMillis, null, null));
+    }
+
+    /** Runs all that can be claimed now. */
+    List<Message> work(String group) {
+        var done = new ArrayList<Message>();
+        for (Claim claim = claim(group, 50); claim != null; claim = claim(group, 50)) {
+            done.addAll(claim.messages);
+            ack(claim);
+        }
+        return done;
+    }
+
+    long decide(String group, Action action, JobState state) {
+        return jobs.decide(name(group), action, new JobService.Selection(null, state, null, null), false)
+                .count();
+    }
+
+    Progress progress(String group) {
+        int groupId = groups.get(id(0), id(0), new Identifier.Name(group)).id();
+        return router.call(log().spec(), groupId, new ClaimCall.Inspect(), Deadline.in(PATIENCE));
+    }
+}
