@@ -1221,13 +1221,8 @@ paths:
           type: string
           enum:
           - base64
-      - description: "The same as the header Last-Event-ID, which takes precedence,\
-          \ for polyfills of EventSource. It may also be named evs_last_event_id."
-        in: query
-        name: lastEventId
-        schema:
-          type: string
-      - description: A cursor. It takes precedence over the query.
+      - description: A cursor. It takes precedence over the query. Polyfills of EventSource
+          may send it as the parameter lastEventId or evs_last_event_id instead.
         in: header
         name: Last-Event-ID
         schema:
@@ -3584,13 +3579,8 @@ paths:
           type: string
           enum:
           - base64
-      - description: "The same as the header Last-Event-ID, which takes precedence,\
-          \ for polyfills of EventSource. It may also be named evs_last_event_id."
-        in: query
-        name: lastEventId
-        schema:
-          type: string
-      - description: A cursor. It takes precedence over the query.
+      - description: A cursor. It takes precedence over the query. Polyfills of EventSource
+          may send it as the parameter lastEventId or evs_last_event_id instead.
         in: header
         name: Last-Event-ID
         schema:
@@ -4286,15 +4276,10 @@ paths:
           - epoch
       - description: "The id of the last event that this reader received. The stream\
           \ or poll continues after it, whatever kind and value say. Browsers send\
-          \ this header automatically."
+          \ this header automatically. Polyfills of EventSource may send it as the\
+          \ parameter lastEventId or evs_last_event_id instead."
         in: header
         name: Last-Event-ID
-        schema:
-          type: string
-      - description: "The same as the header Last-Event-ID, which takes precedence,\
-          \ for polyfills of EventSource. It may also be named evs_last_event_id."
-        in: query
-        name: lastEventId
         schema:
           type: string
       - description: Whether messages in JSON get the member event. Default false.

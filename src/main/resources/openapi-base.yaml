@@ -262,8 +262,7 @@ paths:
           description: persisted returns only events that survive a power failure.
           schema: {type: string, enum: [topic, persisted]}
         - {name: payload, in: query, description: base64 gives the exact bytes of every payload., schema: {type: string, enum: [base64]}}
-        - {name: lastEventId, in: query, description: "The same as the header Last-Event-ID, which takes precedence, for polyfills of EventSource. It may also be named evs_last_event_id.", schema: {type: string}}
-        - {name: Last-Event-ID, in: header, description: A cursor. It takes precedence over the query., schema: {type: string}}
+        - {name: Last-Event-ID, in: header, description: "A cursor. It takes precedence over the query. Polyfills of EventSource may send it as the parameter lastEventId or evs_last_event_id instead.", schema: {type: string}}
       responses:
         "200":
           description: The events; the list may be empty.
@@ -458,9 +457,8 @@ paths:
           in: header
           description: >-
             The id of the last event that this reader received. The stream or poll continues after it, whatever kind and value say. Browsers
-            send this header automatically.
+            send this header automatically. Polyfills of EventSource may send it as the parameter lastEventId or evs_last_event_id instead.
           schema: {type: string}
-        - {name: lastEventId, in: query, description: "The same as the header Last-Event-ID, which takes precedence, for polyfills of EventSource. It may also be named evs_last_event_id.", schema: {type: string}}
         - {name: with_event, in: query, description: Whether messages in JSON get the member event. Default false., schema: {type: boolean}}
       responses:
         "200":
