@@ -27,7 +27,7 @@ import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
-/** Reads every commit of an archive and every object that one of them needs, and checks them down to each frame. Changes nothing. */
+/** Verifies a whole archive on request: reads every commit and every object that a commit needs, and checks each frame. Changes nothing. */
 public final class ArchiveCheck {
     private static final int FINDINGS_MAX = 1_000;
     private static final int THREADS_MAX = 4;

@@ -11,7 +11,10 @@ import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Finds out which archive a broker's URL names, and whether the broker can reach it. It has a thread of its own, because a store may take long to fail. */
+/**
+ * Checks whether this broker can reach the archive in its settings, and reads the archive's id. The election of the archive leader uses the result. It has a
+ * thread of its own, because a store may take long to fail.
+ */
 final class ArchiveProbe implements AutoCloseable {
     private static final Duration EVERY = Duration.ofSeconds(2);
 

@@ -6,6 +6,8 @@ import io.keptlog.archive.store.ArchiveUrl;
 import java.time.Duration;
 
 /**
+ * The settings under {@code keptlog.archive}.
+ *
  * @param interval between commits
  * @param keep how far back a restore can go
  * @param uploadBytesPerSecond 0 for no limit

@@ -40,13 +40,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Archives a running server, on a thread of its own: decides when to commit, wakes the writers that wait for it, and says how far behind the archive
- * is. Neither the start nor a write waits for the store, unless the write asks to or exceeds the {@link CommitBudget}.
+ * Backs a running server up continuously, on a thread of its own: decides when the {@link Committer} makes the next commit, and reports the archive's
+ * status. In a cluster it runs only on the archive leader. Neither the server's start nor a write waits for the object store, unless the write asks to be
+ * archived or exceeds the {@link CommitBudget}.
  */
 public final class Archiver implements RunningArchive {
     private static final Logger LOG = LoggerFactory.getLogger(Archiver.class);
 
-    /** So much starts a commit before the interval is over. */
+    /** Appending this many bytes starts a commit before the interval is over. */
     private static final long COMMIT_BYTES = 8 << 20;
 
     /** Waiting writers start at most one commit in this time. */
@@ -76,10 +77,10 @@ public final class Archiver implements RunningArchive {
 
     private final CommitBudget budget;
 
-    /** Only a single node writes through these; each broker has its own. */
+    /** Used only on a single node. In a cluster, each {@link BrokerArchive} has its own. */
     private final TopicQuotas topicQuotas = new TopicQuotas(this::quota);
 
-    /** The last round of the budget that a broker has found crowded. */
+    /** The last round of the budget that some broker has reported as congested. */
     private volatile long congestedRound;
 
     private volatile @Nullable OpenArchive openArchive;
@@ -93,7 +94,7 @@ public final class Archiver implements RunningArchive {
 
     private Deadline quietUntil = Deadline.inNanos(0);
 
-    /** What exists once the store has shown that it is an archive. */
+    /** Created once the archive's marker has been read. */
     private record OpenArchive(Committer committer, Housekeeper housekeeper, boolean sameDevice) {}
 
     /**
@@ -147,7 +148,7 @@ public final class Archiver implements RunningArchive {
         return outcome.state == state;
     }
 
-    /** Call when a commit begins. */
+    /** Returns a test for whether the next commit is due. Call it when a commit begins. */
     private BooleanSupplier nextCommit() {
         Deadline regular = Deadline.in(settings.interval());
         Deadline forWaiters = Deadline.in(WAITERS_EVERY);
@@ -223,7 +224,7 @@ public final class Archiver implements RunningArchive {
         Committer open = openArchive().committer;
         open.commit();
         wakeWaiters();
-        // At least one step after each commit, so that repacking also gets on under load.
+        // At least one step after each commit, so that repacking makes progress under load too.
         boolean more = !shutdown.reached(Stage.LAST_COMMIT) && open.repack();
         if (!is(State.RUNNING)) {
             LOG.info(
@@ -268,7 +269,7 @@ public final class Archiver implements RunningArchive {
         };
     }
 
-    /** Why commits do not get on, or null. */
+    /** Why commits make no progress, or null. */
     private @Nullable String whyStuck() {
         Instant since = busySince;
         return since != null && since.plus(STALLED_AFTER).isBefore(clock.instant())

@@ -11,7 +11,7 @@ import io.keptlog.storage.PartitionLog;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Compares what a server or a cluster stores with what the archive has confirmed. Any thread. */
+/** Measures the archive's lag: the messages that a server or a cluster has, and the archive does not have yet. Thread-safe. */
 interface Backlog {
     /** Below this share of free space, retention no longer waits for the archive. */
     double FREE_SHARE_MIN = 0.1;

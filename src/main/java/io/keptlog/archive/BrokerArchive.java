@@ -38,8 +38,9 @@ import org.slf4j.LoggerFactory;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * A cluster's archive on one broker. Twice a second, the broker takes part in the election, and asks the one that archives how far it is. So every broker
- * gives receipts and holds retention back, also one whose own settings name no archive, or another one. Thread-safe.
+ * Every broker's access to the cluster's archive. One elected broker, the archive leader, runs the {@link Archiver}. Twice a second, each broker takes part
+ * in that election and sends the leader a heartbeat, whose response says how far each partition is archived. So every broker can confirm {@code archived}
+ * writes and hold retention back, even if its own settings name another archive or none. Thread-safe.
  */
 public final class BrokerArchive implements RunningArchive {
     private static final Logger LOG = LoggerFactory.getLogger(BrokerArchive.class);
@@ -54,13 +55,13 @@ public final class BrokerArchive implements RunningArchive {
 
     private static final Duration QUOTA_TTL = Duration.ofSeconds(3);
 
-    /** A change of the archiving broker normally takes less. */
+    /** A change of the leader normally takes less. */
     private static final Duration LEADER_TIMEOUT = Duration.ofSeconds(30);
 
-    /** Commits can fail on one broker alone, for example with a mount that is read-only. If they fail on all, the turn goes round. */
+    /** Commits can fail on one broker alone, for example with a mount that is read-only. If they fail on all, the brokers take turns. */
     private static final Duration FAILING_MAX = Duration.ofMinutes(1);
 
-    /** For another broker to take a turn that this one has given up. */
+    /** After resigning, a broker stays out of the election for this long. */
     private static final Duration ELECTION_BACKOFF = Duration.ofSeconds(3);
 
     private final @Nullable ArchiveSettings settings;
@@ -83,7 +84,7 @@ public final class BrokerArchive implements RunningArchive {
     /** Writes are not limited while no broker archives. */
     private volatile Deadline quotaExpiry = Deadline.inNanos(0);
 
-    /** When the last news, or the start, is too long ago. */
+    /** Passes when the leader has not responded for too long. */
     private volatile Deadline leaderTimeout = Deadline.in(LEADER_TIMEOUT);
 
     /**
@@ -169,7 +170,7 @@ public final class BrokerArchive implements RunningArchive {
         return choice == null ? "" : choice.archiveId();
     }
 
-    /** Earlier versions neither tell the ends of their partitions, nor let retention wait. */
+    /** Brokers of earlier versions neither report their end offsets nor hold retention back. */
     private boolean isUpgraded() {
         return cluster.catalog().uses(Format.JOBS);
     }
@@ -304,7 +305,7 @@ public final class BrokerArchive implements RunningArchive {
         return !own.isEmpty() && !archiveId(chosen).isEmpty() && !own.equals(archiveId(chosen));
     }
 
-    /** That of the broker that archives, with what is wrong on this one. */
+    /** The leader's status, plus this broker's own problems. */
     @Override
     public ArchiveStatus status() {
         StatusUpdate last = update;
@@ -352,7 +353,7 @@ public final class BrokerArchive implements RunningArchive {
                         + " differ in keptlog.archive.keep. That of the broker that archives applies.");
     }
 
-    /** Only those of this broker's writers. If it archives, it goes on doing that for the others. */
+    /** Ends only the waits of this broker's writers. A leader goes on archiving for the other brokers. */
     @Override
     public void endWaits() {
         waitsEnded.countDown();

@@ -34,11 +34,14 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** How far a cluster is ahead of its archive. Each broker counts the partitions that it owns, and the one that archives adds these shares up. */
+/**
+ * The {@link Backlog} of a cluster. Each broker measures the partitions that it owns and sends the result with its heartbeat, and the archive leader adds
+ * them up.
+ */
 final class ClusterBacklog implements Backlog {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterBacklog.class);
 
-    /** By then, other brokers count the partitions of one that has died. */
+    /** After this time, other brokers have taken over the partitions of one that has died. */
     private static final Duration REPORT_TTL = Duration.ofSeconds(5);
 
     private static final Duration READS_WAIT = Duration.ofMillis(300);
@@ -63,7 +66,7 @@ final class ClusterBacklog implements Backlog {
     }
 
     /**
-     * Counts this broker's share. For one thread. Only a partition that is new here has its oldest message read; the others were seen when it came.
+     * Measures this broker's partitions. For one thread. It reads the oldest unarchived message only of partitions that are new here; the others' ages are known.
      *
      * @param ends null for a partition of which the archive is not known to have anything
      */
@@ -121,7 +124,7 @@ final class ClusterBacklog implements Backlog {
         brokerBacklogs.put(broker, backlog);
     }
 
-    /** How many brokers have told their share lately; at least 1. */
+    /** How many brokers have reported their backlog recently; at least 1. */
     int brokers() {
         return Math.max(1, brokerBacklogs.asMap().size());
     }

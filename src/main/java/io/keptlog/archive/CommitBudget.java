@@ -9,11 +9,11 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How much may be written for the next commit, so that {@code archived} writes are confirmed in time (docs/adr/0150). It follows the measured speed of the
- * uploads. Only the archiver's thread reports commits and uploads; any thread may call the rest.
+ * Backpressure for producers: limits the bytes that may be appended per commit to what the store can upload before an {@code archived} write times out
+ * (docs/adr/0150). The limit follows the measured upload speed. Only the archiver's thread reports commits and uploads; any thread may call the rest.
  */
 final class CommitBudget {
-    /** There is a budget for so long after an {@code archived} write. */
+    /** Writes are limited for this long after the last {@code archived} write. */
     static final Duration IN_USE_FOR = Duration.ofHours(1);
 
     /** A write waits for the running commit and for its own. The rest is a margin for brokers that learn late of a commit, and for a store that slows down. */
@@ -38,7 +38,7 @@ final class CommitBudget {
     private double sampledNanos;
     private long uploadedInRound;
 
-    /** @param round changes when the bytes may be written once more; never 0 */
+    /** @param round a new one refills the quota; never 0 */
     record Quota(long round, long bytes) {
         Quota dividedBy(int brokers) {
             return new Quota(round, bytes / brokers);

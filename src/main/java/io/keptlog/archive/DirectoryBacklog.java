@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Compares open logs with what the archive has confirmed. Any thread. */
+/** The {@link Backlog} of a single node: compares its open logs with the last commit. Thread-safe. */
 final class DirectoryBacklog implements Backlog {
     private static final Logger LOG = LoggerFactory.getLogger(DirectoryBacklog.class);
 
@@ -103,7 +103,7 @@ final class DirectoryBacklog implements Backlog {
         return holes;
     }
 
-    /** In doubt it was retention, which is the case to be told of. */
+    /** If the reason cannot be read, this assumes retention, because that leaves a hole which must be reported. */
     private boolean deletedOnRequest(PartitionSpec spec) {
         try {
             return RemovalFile.read(files, logs.appendedFiles(spec).paths().removal(), spec.incarnation())

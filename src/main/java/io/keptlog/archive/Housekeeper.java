@@ -18,7 +18,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Cleans an archive up, and reads it back slowly. Each has a thread of its own, so neither delays the other or a commit. */
+/**
+ * Schedules two background tasks: deleting expired commits with the {@link Cleaner}, and slowly reading the archive back to find damage. Each has a thread
+ * of its own, so neither delays the other or a commit.
+ */
 final class Housekeeper {
     private static final Logger LOG = LoggerFactory.getLogger(Housekeeper.class);
 
@@ -58,7 +61,7 @@ final class Housekeeper {
         Duration run() throws IOException;
     }
 
-    /** Starts as soon as the archive is known to be this server's, even if it takes no commit: it may be full. */
+    /** Starts as soon as the archive is known to be this server's, even while commits fail, because a full store needs the clean-up. */
     void startIfDue() {
         if (committer.confirmed() == null || started.getAndSet(true)) {
             return;

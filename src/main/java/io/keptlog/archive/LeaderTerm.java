@@ -21,9 +21,12 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** The time in which one broker archives for its cluster: its {@link Archiver}, and its answers to all brokers, itself included. Thread-safe. */
+/**
+ * One broker's term as the archive leader: owns the {@link Archiver}, and handles the {@link LeaderProtocol} requests of all brokers, including its own.
+ * Thread-safe.
+ */
 final class LeaderTerm {
-    /** Every broker asks twice a second. */
+    /** Every broker sends a heartbeat twice a second. */
     private static final Duration HEARTBEAT_TIMEOUT = Duration.ofSeconds(30);
 
     private final String id;
@@ -63,7 +66,7 @@ final class LeaderTerm {
         return archiver;
     }
 
-    /** Since the last call that found the commits not failing. */
+    /** How long commits have been failing, as seen by the calls of this method. */
     Duration failingFor() {
         if (archiver.status().state() != ArchiveStatus.State.FAILING) {
             lastHealthy = clock.instant();
@@ -71,14 +74,14 @@ final class LeaderTerm {
         return Duration.between(lastHealthy, clock.instant()).abs();
     }
 
-    /** Whether another broker has said so since the last call. */
+    /** Whether another broker has reported since the last call that it can reach the store. */
     boolean anotherReachesStore() {
         boolean reaches = anotherReachesStore;
         anotherReachesStore = false;
         return reaches;
     }
 
-    /** Whether other brokers serve, but none reaches this one: a closed port or a wrong clock then keeps it from their partitions too. */
+    /** Whether other brokers are active but no heartbeat arrives. The cause, a closed port or a wrong clock, also keeps the leader from their partitions. */
     boolean isCutOff() {
         if (!cluster.othersServe()) {
             heartbeatTimeout = Deadline.in(HEARTBEAT_TIMEOUT);

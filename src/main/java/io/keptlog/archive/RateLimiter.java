@@ -6,7 +6,7 @@ import io.keptlog.domain.Deadline;
 import java.io.InterruptedIOException;
 import java.util.concurrent.CountDownLatch;
 
-/** Keeps transfers below a rate, on average, and ends them when the server stops. For one thread. */
+/** Limits the average bytes per second of uploads or downloads, and aborts them when the server stops. For one thread. */
 final class RateLimiter implements Throttle {
     private static final double NANOS_PER_SECOND = 1e9;
 

@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CountDownLatch;
 
-/** How far an archiver has got with stopping. It never goes back, and each stage includes those before it. Thread-safe. */
+/** The stage that an {@link Archiver}'s shutdown has reached. It never goes back, and each stage includes those before it. Thread-safe. */
 final class ShutdownState {
     enum Stage {
         /** Writers no longer wait, and the housekeeping ends. A refused archive gets here without a stop. */

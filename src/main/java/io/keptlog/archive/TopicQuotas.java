@@ -13,8 +13,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Divides a server's {@link CommitBudget} between the topics that are written through it. A topic may take as much as it leaves free, so the largest ones wait
- * first, and a smaller one still finds room. Thread-safe.
+ * Divides the {@link CommitBudget} between topics, and makes a write wait when its topic has used its part. A topic may use at most as much as is still
+ * free, so the busiest topics are throttled first. Thread-safe.
  */
 final class TopicQuotas {
     private final Supplier<@Nullable Quota> quotas;
@@ -59,7 +59,7 @@ final class TopicQuotas {
             takenBytes.clear();
             totalBytes = 0;
         }
-        // A batch of any size must get in at some time, and must not use up the room of other topics.
+        // A batch of any size must be admitted eventually, and must not use up the room of other topics.
         long quarter = quota.bytes() / 4;
         long counted = Math.min(bytes, quarter);
         if (totalBytes + counted >= quarter) {
@@ -92,7 +92,7 @@ final class TopicQuotas {
         return congestedRound;
     }
 
-    /** Call when the grant may have changed. */
+    /** Call when the quota may have changed. */
     void wake() {
         lock.lock();
         try {

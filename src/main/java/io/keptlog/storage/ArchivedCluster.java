@@ -52,20 +52,20 @@ public interface ArchivedCluster {
     List<Frame> frames(PartitionSpec partition, long fromOffset, long endOffset, Deadline deadline);
 
     /**
-     * Takes part in the election of the broker that archives. Call it about twice a second, from one thread.
+     * Takes part in the election of the archive leader. Call it about twice a second, from one thread.
      *
      * @param archiveId of this broker's archive: null without one, and empty while it has not been read
-     * @param able whether this broker may take the turn. It keeps one that it has
+     * @param able whether this broker may become the leader. It stays the leader if it is
      */
     Election elect(@Nullable String archiveId, boolean able);
 
     /** Lets another broker archive. */
     void resign();
 
-    /** Fences the broker that wrote to this archive before, unless this turn is over. */
+    /** Fences the broker that wrote to this archive before, unless this term is over. */
     Lineage openLineage(String archiveId, String term);
 
-    /** Sends a request to the broker that has the turn, which may be this one. */
+    /** Sends a request to the archive leader, which may be this one. */
     byte[] callLeader(byte[] request, Deadline deadline);
 
     /** @param answers gets the requests of {@link #callLeader}, each on a thread of its own */
@@ -115,7 +115,7 @@ public interface ArchivedCluster {
      * The cluster's archive.
      *
      * @param archiveId empty while no broker has read it
-     * @param broker the one that had the turn last. Only that one can give the cluster another archive, or none
+     * @param broker the last leader. Only that one can give the cluster another archive, or none
      */
     record Choice(String archiveId, String broker) {}
 
@@ -127,7 +127,7 @@ public interface ArchivedCluster {
 
         void write(String content);
 
-        /** Throws if another turn has opened it since. */
+        /** Throws if a later leader has opened it since. */
         void requireOwn();
     }
 }

@@ -44,7 +44,7 @@ public interface ClusterWriter extends AutoCloseable {
     /** May be repeated. */
     void reserve();
 
-    /** What the restore has noted for its next attempt. */
+    /** What the restore has saved for its next attempt. */
     byte @Nullable [] checkpoint(String name);
 
     void putCheckpoint(String name, byte[] checkpoint);
@@ -64,7 +64,7 @@ public interface ClusterWriter extends AutoCloseable {
     /** Creates the partition, or fences whoever wrote it before. */
     Log open(PartitionSpec partition, CatalogState catalog);
 
-    /** With its note. Close its log first. */
+    /** Deletes the partition with its checkpoint. Close its log first. */
     void delete(Tombstone partition);
 
     /**

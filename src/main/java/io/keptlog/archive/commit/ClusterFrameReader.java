@@ -22,14 +22,17 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Reads frames from the owners of their partitions, so that partitions which cannot be read take little time from the others. For one thread. */
+/**
+ * Fetches frames from the brokers that own their partitions, with read-ahead. It backs off from partitions that fail, so that they don't delay the others.
+ * For one thread.
+ */
 final class ClusterFrameReader {
     private static final Duration READ_WAIT = Duration.ofMillis(Limits.LEDGER_READ_MAX_MILLIS);
 
-    /** Applies once failed reads have cost a moment as much as one full wait. */
+    /** The time-out for the rest of a commit, once its failed reads have taken {@link #READ_WAIT} in total. */
     private static final Duration SHORT_WAIT = Duration.ofSeconds(1);
 
-    /** A partition is left alone for so many times as long as its failed read took. */
+    /** The backoff of a partition is this multiple of the time that its failed read took. */
     private static final int PAUSE_FACTOR = 4;
 
     private final ArchivedCluster cluster;
@@ -37,7 +40,7 @@ final class ClusterFrameReader {
     private final LongSupplier nanoClock;
     private long failedNanos;
 
-    /** A round tries each partition that has failed once more. It takes several moments if many hang. */
+    /** A round retries each failed partition once. It spans several commits if many of them hang. */
     private long round;
 
     private boolean roundGoesOn;

@@ -19,8 +19,8 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * The consumer offsets and claims of a cluster, as the journal of a single node would have them. It grows by what has changed, and begins again when those
- * changes outweigh the state. For one thread.
+ * Converts a cluster's consumer offsets and claims into the journal format of a single node, which is what the archive stores. It appends changes, and
+ * starts again from a snapshot when they are larger than the state. For one thread.
  */
 final class ClusterOffsetJournal {
     private static final int SMALL_BYTES = 64 << 10;

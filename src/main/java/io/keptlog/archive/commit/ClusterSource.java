@@ -30,8 +30,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cluster, during one broker's turn. Its moments have only frames that the ack quorum has. They go to the archive as a data directory would have them, so
- * that a restore need not know where they came from (docs/adr/0131).
+ * The {@link Source} for a cluster, during one term of the archive leader. It archives only frames that the ack quorum has confirmed, and stores them in the
+ * format of a data directory, so that a restore need not know where they came from (docs/adr/0131).
  */
 public final class ClusterSource implements Source {
     /** For a partition to get an owner, after a move or when it is new. */
@@ -54,7 +54,7 @@ public final class ClusterSource implements Source {
     /** Of the last moment. */
     private Map<PartitionRef, ClusterSourceLog> logs = Map.of();
 
-    /** Those that the last moment has waited for in vain. The next one asks for them only once. */
+    /** The partitions whose owners did not respond to the last capture. The next one does not wait for them. */
     private Set<PartitionRef> unresponsive = Set.of();
 
     public ClusterSource(ArchivedCluster cluster, String term, InstantSource clock) {
@@ -220,7 +220,7 @@ public final class ClusterSource implements Source {
         return replay.extraBytesRead();
     }
 
-    /** A read in a cluster tells by itself that its messages were deleted. */
+    /** Always true, because a read in a cluster already tells deleted messages from damage. */
     @Override
     public boolean stillHas(PartitionRef ref, long incarnation, long segment) {
         return true;

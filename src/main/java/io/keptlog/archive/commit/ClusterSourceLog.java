@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A partition of a cluster at one moment. Each ledger begins a segment of the archive, so that both lose the same messages to retention. */
+/** The {@link SourceLog} of a cluster's partition. Each ledger begins a new segment in the archive, so retention deletes the same messages in both. */
 final class ClusterSourceLog implements SourceLog {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterSourceLog.class);
 

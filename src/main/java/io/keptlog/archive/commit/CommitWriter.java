@@ -7,7 +7,7 @@ import io.keptlog.archive.store.ObjectStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
-/** Stores a commit unless its number is taken. This is the fence: of two writers, only one gets each number. */
+/** Writes a commit with a conditional put, which fails if its number exists already. That fences other writers: only one gets each number. */
 final class CommitWriter {
     private final ObjectStore store;
     private final boolean conditional;

@@ -29,8 +29,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Copies a source to an archive, one consistent moment at a time. Any call may fail at any point and can be repeated: nothing counts before the
- * store has confirmed a commit. One thread calls {@link #commit} and {@link #repack}; another may verify and clean, and any may look.
+ * Makes one commit at a time: captures a consistent moment of the {@link Source}, uploads the new frames, and writes the commit that names them. Any call
+ * may fail at any point and can be repeated, because nothing counts before the store has confirmed the commit. One thread calls {@link #commit} and {@link
+ * #repack}; another may verify and clean, and any may read the status.
  */
 public final class Committer implements Closeable {
     /** Frames in one object. The manifest has an entry for each, and an upload holds one in memory. */
@@ -197,7 +198,7 @@ public final class Committer implements Closeable {
         }
     }
 
-    /** A commit may have waited for days, until its number is free again. */
+    /** An unconfirmed commit may be days old, and another writer's clean-up may have freed its number, so the archive is checked first. */
     private void confirm(Session open) throws IOException {
         if (open.lineage.hasUnconfirmed()) {
             requireStillThere(open);
@@ -253,7 +254,7 @@ public final class Committer implements Closeable {
     }
 
     /**
-     * For a run that is too short to meet a jump of the clock.
+     * For a short-lived command, which assumes that the clock has not jumped since its start.
      *
      * @return the number of objects that were deleted
      */

@@ -10,7 +10,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** The order in which the ends of partitions are taken, so that no moment has a dead letter without the message that it was made of. */
+/** The order in which a cluster's end offsets are captured. Dead letter topics come first, so that no commit has a dead letter without its original message. */
 final class DeadLetterOrder {
     private DeadLetterOrder() {}
 

@@ -20,7 +20,7 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A data directory that is read from outside, as the next start would find it. Its server may be running. */
+/** The {@link Source} for {@code keptlog backup}: reads a data directory from another process, as the next start would find it. Its server may be running. */
 public final class DirectorySource implements FileSource {
     private final FileLayer files;
     private final DataDirectorySnapshot data;
@@ -81,7 +81,7 @@ public final class DirectorySource implements FileSource {
     }
 
     /**
-     * So can the end of a log, when the server appends behind the reader. Then a second look gets further, and the first one has everything that was
+     * The end of a log can look damaged while the server appends. A second scan then gets further, and the first one has everything that was
      * there when it began.
      */
     private LogFiles log(PartitionSpec spec) throws IOException {

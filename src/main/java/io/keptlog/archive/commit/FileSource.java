@@ -18,7 +18,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
-/** A data directory that is being archived. Its segments go to the archive byte for byte. */
+/** What {@link ServerSource} and {@link DirectorySource} share: reading segment files, which go to the archive byte for byte. */
 public interface FileSource extends Source {
     FileLayer files();
 

@@ -19,7 +19,7 @@ import java.nio.file.NoSuchFileException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A partition of a data directory at one moment. */
+/** The {@link SourceLog} of a partition in a data directory. */
 record FileSourceLog(FileSource source, LogFiles files) implements SourceLog {
     static List<SourceLog> of(FileSource source, List<LogFiles> logs) {
         return logs.stream()

@@ -22,7 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A source's right to continue an archive, and the chain of commits that it writes. One thread commits; any thread may look.
+ * The chain of commits that one data directory or cluster writes, like a generation in Litestream. It checks that the archive's newest commit is this
+ * writer's, and numbers and writes the next one. One thread commits; any thread may read.
  *
  * <p>A commit whose outcome is unknown is sent again, unchanged, before any other.
  */
@@ -176,7 +177,7 @@ final class Lineage implements Closeable {
                 || header.number() - header.base() >= CHANGES_PER_MANIFEST_MAX;
     }
 
-    /** Notes the next commit on the local disk; {@link #confirm} sends it. */
+    /** Records the next commit in the {@link LineageStore}; {@link #confirm} sends it. */
     void begin(Manifest manifest, boolean full) throws IOException {
         Commits.State before = head;
         long time = manifest.summary().momentMillis();
@@ -215,7 +216,7 @@ final class Lineage implements Closeable {
         persist(new LineageFile.Content(id, next, hash, earlier, verifiedMillis()));
     }
 
-    /** @return false when this lineage is closed, and nothing was noted */
+    /** @return false when this lineage is closed, and nothing was recorded */
     synchronized boolean persistVerified(long millis) throws IOException {
         if (closed) {
             return false;

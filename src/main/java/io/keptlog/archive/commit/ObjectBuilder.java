@@ -90,7 +90,7 @@ final class ObjectBuilder implements Source.Buffer {
         return Math.min(objectBytes, Block.CONTENT_BYTES - Piece.HEADER_BYTES);
     }
 
-    /** The free part of the block, behind the place of the piece's header. */
+    /** The free part of the block, after the space for the piece's header. */
     @Override
     public MemorySegment take(int bytes) {
         int needed = Piece.HEADER_BYTES + bytes;
@@ -141,7 +141,7 @@ final class ObjectBuilder implements Source.Buffer {
         return frameBytes == 0;
     }
 
-    /** Also when its frames were so hard to find that a commit should not wait for more. */
+    /** Also true when the source had to read so much else for these frames that a commit should not wait for more. */
     boolean isFull() {
         return frameBytes >= objectBytes
                 || (!isEmpty() && source.extraBytesRead() - extraBytesBefore >= EXTRA_BYTES_MAX);

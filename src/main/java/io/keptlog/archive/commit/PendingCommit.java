@@ -26,8 +26,8 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The partitions and objects of the next commit: those of the last one, and what the store has confirmed since. It outlives a failed attempt, so
- * the next one goes on where that one stopped. Every object that is uploaded gets into the next commit or into none. For one thread.
+ * The next commit while it is being built: the last commit's partitions and objects, plus what was uploaded since. It outlives a failed attempt, so the next
+ * one continues where that stopped. An uploaded object gets into the next commit or into none. For one thread.
  */
 final class PendingCommit {
     private final ObjectStore store;

@@ -16,7 +16,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Gives the draft the partitions and first offsets of a moment, and makes sure that each local log continues what the archive has of it. For one thread. */
+/**
+ * The first step of a commit: adds new partitions to the {@link PendingCommit}, drops deleted partitions and messages, and checks that each log still
+ * continues its archived copy. For one thread.
+ */
 final class Reconciler {
     /** The newest are kept. */
     private static final int HOLES_MAX = 100;
@@ -114,7 +117,7 @@ final class Reconciler {
                 + ". The archive keeps its earlier copy, which has the messages below offset " + log.endOffset() + ".";
     }
 
-    /** A long step between two moments may be a jump of the clock, so it counts only in part, and a step back not at all. The holes move with the rest. */
+    /** Forgets expired holes. A long step of the clock may be a jump, so it adds only in part to a hole's age, and a step back adds nothing. */
     private void ageHoles(long nowMillis) {
         long step = nowMillis - agedMillis;
         long uncounted =
@@ -132,7 +135,7 @@ final class Reconciler {
         return log;
     }
 
-    /** @param committed null when nothing counts as a hole. What the draft has beyond it gets into no commit, and is a part of the hole */
+    /** @param committed null when nothing counts as a hole. What the pending commit has beyond it gets into no commit, and is a part of the hole */
     private void dropDeleted(
             ArchivedLog log, FrameChain start, boolean onRequest, @Nullable Manifest committed, long nowMillis) {
         long first = start.endOffset();

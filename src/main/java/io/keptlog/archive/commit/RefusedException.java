@@ -3,7 +3,7 @@ package io.keptlog.archive.commit;
 
 import java.io.IOException;
 
-/** The archive is not this data directory's. Trying again does not help. */
+/** The archive belongs to another data directory or cluster, so this one must not write to it. Trying again does not help. */
 public final class RefusedException extends IOException {
     RefusedException(String reason) {
         super(reason

@@ -18,11 +18,12 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Uploads frames again, from the source and by partition: those in mixed objects, which would never expire while one partition needs them, and
- * those in objects that were found damaged. The old objects stay in the manifest until the new ones are there. For one thread.
+ * Compaction: uploads each partition's frames from old mixed objects again as packs, reading them from the source. Otherwise a mixed object could never
+ * expire while one partition needs it. It replaces damaged objects in the same way. The old objects stay in the manifest until the new ones are there. For
+ * one thread.
  */
 final class Repacker {
-    /** Leaves four hours for the work. */
+    /** Leaves four hours to repack a mixed object before it is a day old. */
     private static final Duration MIXED_FOR = Duration.ofHours(20);
 
     /** More would make the manifest large, so the oldest are repacked early. */

@@ -10,7 +10,7 @@ import io.keptlog.storage.log.format.SegmentHeader;
 import java.lang.foreign.MemorySegment;
 import java.util.List;
 
-/** A point between two frames of an archived segment. A frame of a ledger gets its header for the archive here: with this position, and chained to this point. */
+/** A write position in an archived segment. It rewrites the headers of a ledger's frames for this position, and chains each to the frame before it. */
 record SegmentCursor(long segment, long position, FrameChain chain) {
     static SegmentCursor beginning(FrameChain chain) {
         return new SegmentCursor(chain.endOffset(), SegmentHeader.FIRST_FRAME_POSITION, chain);

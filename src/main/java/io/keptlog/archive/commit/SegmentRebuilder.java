@@ -16,8 +16,8 @@ import java.util.Objects;
 import java.util.TreeMap;
 
 /**
- * Produces the bytes of an archived segment again from a cluster's frames. Each header depends on all before it, so the whole segment is read first. That
- * also proves that the bytes are the same, because the last checksum must be the one that the archive has. For one thread.
+ * Rebuilds the bytes of an archived segment from a cluster's ledgers, for the {@link Repacker}. Each header depends on all before it, so the whole segment
+ * is read first. Its last checksum then proves that the bytes are those in the archive. For one thread.
  */
 final class SegmentRebuilder {
     private final ClusterFrameReader frames;

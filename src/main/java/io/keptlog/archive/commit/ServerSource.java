@@ -26,7 +26,10 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The open store of a server. Its moments have only frames that are on stable storage, so a power failure never leaves the archive ahead of the log. */
+/**
+ * The {@link Source} for a single node, inside the running server. It archives only frames that were synced, so a power failure never leaves the archive
+ * ahead of the log.
+ */
 public final class ServerSource implements FileSource {
     private static final Duration SYNC_WAIT = Duration.ofSeconds(30);
 

@@ -8,7 +8,10 @@ import io.keptlog.storage.frame.FrameChain;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
-/** One partition of a {@link Source} at one moment. Each method that takes an archived log compares this one with it. For one thread. */
+/**
+ * One partition of a {@link Source} as it was captured for a commit. It compares itself with the archived copy, and reads the frames that the copy lacks.
+ * For one thread.
+ */
 public interface SourceLog {
     PartitionSpec spec();
 

@@ -14,7 +14,10 @@ import java.time.InstantSource;
 import java.util.Arrays;
 import java.util.List;
 
-/** Makes a new data directory or cluster the owner of an archive, in two commits. A crash between them leaves an archive without an owner, which can be taken over again. */
+/**
+ * Failover: makes a restored data directory or cluster the archive's writer. One commit fences the old server, and a second one starts the new {@link
+ * Lineage}. After a crash between them, the archive has no writer and can be taken over again.
+ */
 public final class TakeOver {
     /** The old server may get each number first, but it needs far longer for a commit than this does. */
     private static final int TRIES = 100;
@@ -77,7 +80,7 @@ public final class TakeOver {
     /**
      * Makes the restored state the archive's newest.
      *
-     * @return the proof of ownership, which the heir must keep
+     * @return the proof of ownership, which the new writer must keep
      */
     public LineageFile.Content begin(Manifest restored) throws IOException {
         long number = fence + 1;

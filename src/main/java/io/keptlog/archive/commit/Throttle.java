@@ -3,7 +3,7 @@ package io.keptlog.archive.commit;
 
 import java.io.IOException;
 
-/** Is told of each object before it is moved, and may wait or end the work. */
+/** A hook that is called before each object is transferred. It may wait, to limit the rate, or throw, to abort. */
 public interface Throttle {
     Throttle NONE = bytes -> {};
 

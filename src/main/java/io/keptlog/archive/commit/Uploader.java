@@ -14,8 +14,8 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Uploads the frames that the draft lacks of a moment. Partitions share mixed objects, so the number of requests does not depend on how many were
- * written. A partition with much to upload gets packs at once, which spares it the repacking. For one thread.
+ * The second step of a commit: uploads the frames that the {@link PendingCommit} lacks. Partitions with few new frames share mixed objects, so the number of
+ * requests does not grow with the partitions. One with many gets packs of its own, which need no repacking. For one thread.
  */
 final class Uploader {
 

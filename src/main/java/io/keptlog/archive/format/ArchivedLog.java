@@ -19,7 +19,8 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What an archive has of one partition. Its frames are in its packs, and the rest in the mixed objects of some commits.
+ * One partition in a {@link Manifest}. Its frames are in its packs, which are objects of this partition alone, and in mixed objects that it shares with
+ * others.
  *
  * @param copy a random number that changes when the partition is uploaded again, because a repair has put other bytes in the same places
  * @param deletedOnRequest whether somebody, and not retention, deleted the messages before the first offset

@@ -12,8 +12,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A journal's snapshot and the records after it, which stay opaque. Each list has {@link Block}s, in which each part or record follows its
- * length as a u32.
+ * The archived form of a journal, either the catalog or the consumer offsets: a snapshot and the records after it, as opaque bytes. Each list has {@link
+ * Block}s, in which each part or record follows its length as a u32.
  *
  * @param snapshot null in a change that only adds records to the copy before it
  */

@@ -4,7 +4,10 @@ package io.keptlog.archive.format;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
-/** Where a writer proves that the newest commit of an archive is its own: each commit is noted here before it is sent. */
+/**
+ * Where a writer records each commit before it sends it, so that it can later prove that the archive's newest commit is its own: a file, or a value in
+ * ZooKeeper.
+ */
 public interface LineageStore {
     /** @return null when the writer has never written to this archive */
     LineageFile.@Nullable Content read() throws IOException;

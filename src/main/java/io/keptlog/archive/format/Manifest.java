@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One moment of the whole server, and the objects that have it.
+ * The full state that a commit restores: every partition, the catalog and the consumer offsets, with the objects that hold the frames.
  *
  * @param mixed the objects with frames of several partitions that some partition still needs, oldest first
  */

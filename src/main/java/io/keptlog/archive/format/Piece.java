@@ -14,7 +14,7 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whole frames, exactly as they lie in a segment. Little-endian:
+ * A run of whole frames from one segment, unchanged, as it is stored in a {@link DataObject}. Little-endian:
  *
  * <pre>
  *  0  u64  copy           8  u64  incarnation

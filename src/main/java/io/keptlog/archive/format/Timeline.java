@@ -10,10 +10,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * When the commits of an archive were made. Their numbers give their order. Their times come from clocks that may have been wrong, so a time
- * counts only as far as that order and the reader's own clock agree with it.
+ * Maps a point in time to a commit, for restores and retention. The commits' numbers give their order. Their times come from clocks that may have been
+ * wrong, so a time counts only as far as that order and the reader's own clock agree with it.
  *
- * <p>A writer begins a full manifest whenever its clock has moved back, or on by an hour. So it is enough to read one commit of each manifest.
+ * <p>A writer begins a full manifest whenever its clock has moved back, or forward by an hour. So it is enough to read one commit of each manifest.
  */
 public final class Timeline {
     /** Two good clocks differ by less. */

@@ -26,23 +26,23 @@ import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * One partition on its way into a cluster, frame after frame. For one thread at a time.
+ * Restores one partition into a cluster's ledgers, frame by frame. For one thread at a time.
  *
- * <p>A note in the cluster says from where the next process must read the archive. The ledgers may have more than that, and may come from another
- * history, after a take-over of an earlier moment. So they count only if the archive's frames continue the note's chain, and one of them has the offset,
- * epoch and time of the ledgers' last frame. Otherwise the partition is written again, because ledgers cannot be cut.
+ * <p>A checkpoint in the cluster says where the next process must resume. The ledgers may have more than that, and after a take-over from an earlier commit
+ * they may have different frames. So they are kept only if the archive's frames continue the checkpoint's chain, and one of them has the offset, epoch and
+ * time of the ledgers' last frame. Otherwise the partition is written again, because ledgers cannot be truncated.
  */
 final class ClusterLogRestorer implements AutoCloseable {
     /** So that a long restore that is interrupted need not read the archive from its beginning. */
     private static final long SAVE_EVERY_BYTES = 256 << 20;
 
-    /** The next process reads all objects since the note, however little they have of this partition. */
+    /** The next process reads all objects since the checkpoint, however little they have of this partition. */
     private static final int SAVE_EVERY_COMMITS = 12;
 
     /**
      * @param history see {@link DirectoryTransfer#history}; empty if the frames are not known to be of one
      * @param lossy whether messages were left out. The next process then begins again, so that it can report them
-     * @param chain the point at the place; null before the first frame
+     * @param chain the state of the checksum chain at the cursor; null before the first frame
      */
     record Checkpoint(
             long copy,
@@ -87,7 +87,7 @@ final class ClusterLogRestorer implements AutoCloseable {
         NEW,
         /** It has frames of earlier rounds or processes. */
         CONTINUED,
-        /** Those are not the archive's. */
+        /** Its frames differ from those in the archive. */
         DIVERGED
     }
 
@@ -251,7 +251,7 @@ final class ClusterLogRestorer implements AutoCloseable {
         return Objects.requireNonNull(out);
     }
 
-    /** The place of the next frame; null after the last. */
+    /** The position of the next frame; null after the last. */
     private @Nullable SegmentPosition next() {
         Long end = segmentEnds.get(cursor.segment());
         if (end != null && cursor.position() < end) {

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.json.JsonMapper;
 
-/** An empty cluster as the target of a restore. Everything that the next attempt needs is in the cluster, so that can run on another machine. */
+/** The {@link Target} for an empty cluster. The restore's progress is stored in the cluster, so another machine can resume it. */
 final class ClusterTarget implements Target {
     private static final String PLAN = "plan";
     private static final String FOLLOWED = "followed";

@@ -33,8 +33,8 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Brings the partitions in a cluster to a commit. Ledgers can only be appended to, so this reads each object twice: {@link #fetch} verifies the frames and
- * finds out where they are and what does not fit, and a round of writing then reads them in their order. Nothing is kept on a local disk.
+ * The {@link Transfer} into a cluster. Ledgers can only be appended to, so it reads each object twice: {@link #fetch} verifies the frames and records their
+ * {@link FrameLocations}, and a second pass writes them in order. Nothing is kept on a local disk.
  */
 final class ClusterTransfer implements Transfer, ObjectFetcher.Receiver {
     /** Of the heap, for an object that is being written, one that is being fetched, and the same again as garbage. */
@@ -57,12 +57,12 @@ final class ClusterTransfer implements Transfer, ObjectFetcher.Receiver {
     private Map<Tombstone, ClusterLogRestorer> logs = Map.of();
 
     private Map<Long, ClusterLogRestorer> byCopy = Map.of();
-    /** The notes of partitions in the cluster that the commit does not have; null before the first aim. */
+    /** The checkpoints of partitions in the cluster that the commit does not have; null before the first target commit is set. */
     private @Nullable Map<Tombstone, byte[]> others;
 
     private CatalogState catalog = CatalogState.EMPTY;
     private long commit;
-    /** Those that were fetched from since the last aim. */
+    /** The manifests that were fetched from since the target commit was set. */
     private final List<Manifest> manifests = new ArrayList<>();
 
     private boolean lossAccepted;
@@ -121,7 +121,7 @@ final class ClusterTransfer implements Transfer, ObjectFetcher.Receiver {
         }
     }
 
-    /** Reads all frames that the cluster lacks, and fails with a list of what it cannot take. What was found serves the next aim too. */
+    /** Reads all frames that the cluster lacks, and fails with a list of what it cannot take. The transfer reuses the locations that this finds. */
     void requireFit(List<ArchivedLog> wanted, Commits.State state, CatalogState restored, boolean acceptLoss)
             throws IOException {
         retarget(wanted, state);

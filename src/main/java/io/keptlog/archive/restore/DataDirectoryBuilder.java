@@ -38,8 +38,8 @@ import java.util.Objects;
 import java.util.concurrent.ThreadFactory;
 
 /**
- * Turns restored partitions into a data directory: writes its journals, and opens it once with the server's own recovery, which proves that
- * a server can use it and reads only the end of each log. It leaves no clean mark, because the server that the state comes from did not stop there.
+ * The last step of a restore into a directory: writes the journals, and opens the result once with the server's own recovery to prove that a server can use
+ * it. That reads only the end of each log. It writes no clean-shutdown marker, because the archived server did not stop at this state.
  */
 final class DataDirectoryBuilder {
     private static final Duration SYNC_WAIT = Duration.ofMinutes(5);

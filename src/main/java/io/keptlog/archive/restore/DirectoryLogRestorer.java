@@ -34,11 +34,11 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The directory of one partition, put together from an archive. It keeps the frames that it finds there, and can grow with later commits. Several
- * threads may put pieces; all else is for one thread at a time. After an exception, close it and open another.
+ * Restores one partition into its directory. It keeps the frames that an earlier attempt has left, and can grow with later commits. Several threads may put
+ * pieces; all else is for one thread at a time. After an exception, close it and open another.
  *
- * <p>After a take-over of an earlier moment, the archive has other frames in the same places. So frames count as proven only if an empty file names
- * the lineage and the copy that they came from. Others are kept on trial, until their chain has led to the end that the commit names.
+ * <p>After a take-over from an earlier commit, the archive has different frames at the same positions. So existing frames are trusted only if an empty
+ * marker file names the lineage and the copy that they came from. Others stay untrusted until their checksum chain reaches the end that the commit names.
  */
 final class DirectoryLogRestorer implements AutoCloseable {
     /** Frames are verified while they are still in the page cache. */
@@ -90,7 +90,7 @@ final class DirectoryLogRestorer implements AutoCloseable {
         return paths.directory().resolve("from-" + Hashing.sha256().hashString(lineage + " " + of.copy(), UTF_8));
     }
 
-    /** Whether the place is within the log, and all segments before it are there. */
+    /** Whether the checkpoint is within the log, and all segments before it are there. */
     private static boolean fits(FileLayer files, PartitionPaths paths, ArchivedLog log, LogVerifier saved)
             throws IOException {
         for (ArchivedLog.Segment segment : log.segments()) {
@@ -141,10 +141,10 @@ final class DirectoryLogRestorer implements AutoCloseable {
         }
     }
 
-    /** Not synced: without the file, the frames are only on trial again. */
+    /** Not synced: without the file, the frames are just untrusted again. */
     private void recordOrigin() throws IOException {
         if (untrusted) {
-            // Otherwise a power cut could bring back the frames that were cut off, as proven ones.
+            // Otherwise a power cut could bring back the frames that were cut off, as trusted ones.
             for (SegmentRestorer unsealed : segments.tailMap(scan.base()).values()) {
                 unsealed.sync();
             }
@@ -299,7 +299,7 @@ final class DirectoryLogRestorer implements AutoCloseable {
         files.syncDirectory(paths.directory());
     }
 
-    /** Saves the place of a whole log, if the next process would otherwise have to verify so many bytes again. */
+    /** Saves a checkpoint of a complete log, if the next process would otherwise have to verify this many bytes again. */
     void saveAfter(long unsavedBytes) throws IOException {
         if (scan.unsavedBytes() >= unsavedBytes && !segments.isEmpty() && isWhole()) {
             segments.lastEntry().getValue().sync();

@@ -24,12 +24,12 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 
-/** Brings the partitions in a directory to a commit. It puts each piece in its place when it arrives. */
+/** The {@link Transfer} into a data directory. It downloads objects in any order, and writes each piece to its position in a segment file. */
 final class DirectoryTransfer implements Transfer, ObjectFetcher.Receiver {
     /** Of the heap, for an object and its blocks, and the same again as garbage. */
     private static final long THREAD_BYTES = 48 << 20;
 
-    /** Saving a place takes several syncs, so it must not happen after every few frames. */
+    /** Saving a checkpoint takes several syncs, so it must not happen after every few frames. */
     private static final int SHARES_MAX = 32;
 
     private final ObjectFetcher fetcher;
@@ -51,8 +51,8 @@ final class DirectoryTransfer implements Transfer, ObjectFetcher.Receiver {
     }
 
     /**
-     * Commits with the same history have the same frames in the same places. The lineage alone does not say so: the fence of a take-over has the
-     * heir's lineage and the old server's frames, and the commit after it may go back to an earlier moment.
+     * Commits with the same history have the same frames at the same positions. The lineage alone does not say so: the fence of a take-over has the
+     * new writer's lineage and the old server's frames, and the commit after it may go back to an earlier moment.
      */
     static String history(Commit.Header header) {
         return header.lineage() + " " + header.lineageStart();

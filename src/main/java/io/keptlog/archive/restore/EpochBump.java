@@ -12,7 +12,7 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How far a restored server moves ahead, so that it repeats no epoch and no id. The lost server went on after the restored commit: later commits
+ * How far a restore advances the epoch and the id counters, so that none is used twice. The lost server went on after the restored commit: later commits
  * show a part of that, and a margin covers the rest.
  *
  * @param epoch the restored directory has at least this one
@@ -60,7 +60,7 @@ record EpochBump(long epoch, int ids) {
         return Math.max(0, given);
     }
 
-    /** For the commit of a take-over, so that the next restore knows this epoch even if the heir never commits. */
+    /** For the commit of a take-over, so that the next restore knows this epoch even if the new writer never commits. */
     Manifest recordedIn(Manifest manifest) {
         Manifest.Summary was = manifest.summary();
         return new Manifest(

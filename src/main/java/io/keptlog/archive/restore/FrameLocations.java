@@ -18,12 +18,12 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/** Where the archive has intact frames that a partition lacks, as found by reading them. Thread-safe. */
+/** For a restore into a cluster: which objects have intact copies of the frames that one partition still needs. Thread-safe. */
 final class FrameLocations {
     private final int frameMaxBytes;
     private final RangeSet<SegmentPosition> wanted = TreeRangeSet.create();
     private final RangeSet<SegmentPosition> missing = TreeRangeSet.create();
-    /** By the place at which their turn comes. */
+    /** By the first position that is needed from each. */
     private final NavigableMap<SegmentPosition, DataObject> packs = new TreeMap<>();
 
     private final Set<DataObject> mixed = new HashSet<>();
@@ -93,14 +93,14 @@ final class FrameLocations {
         return Set.copyOf(mixed);
     }
 
-    /** A pack whose turn lasts until this place, where frames from another object follow. */
+    /** Read this pack up to this position. The frames after it come from another object. */
     record PackRange(DataObject pack, SegmentPosition until) {}
 
     synchronized boolean hasPacksBefore(SegmentPosition limit) {
         return !packs.isEmpty() && packs.firstKey().isBefore(limit);
     }
 
-    /** Removes the packs whose turn comes before this place, in their order. A pack has several turns if other objects have frames between its own. */
+    /** Removes and returns the packs that are needed before this position, in order. A pack appears again if other objects have frames between its own. */
     synchronized List<PackRange> takePacksBefore(SegmentPosition limit) {
         List<PackRange> ranges = new ArrayList<>();
         while (hasPacksBefore(limit)) {

@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * Verifies the frames of a restored partition in their order, each once, and collects what a server would otherwise read them for: indexes, epochs
- * and producers. Its place can be saved, so that the next process reads only what came later. Not thread-safe.
+ * Verifies the frames of a restored partition in order, each once, and builds its indexes, epoch history and producer state on the way. It saves
+ * checkpoints, so that the next process verifies only what came later. Not thread-safe.
  */
 final class LogVerifier implements FrameVisitor, AutoCloseable {
     private static final String CHECKPOINT = "scanned";
@@ -66,7 +66,7 @@ final class LogVerifier implements FrameVisitor, AutoCloseable {
         producers.keys().open();
     }
 
-    /** Begins at the first segment, and forgets a saved place for good. */
+    /** Begins at the first segment, and deletes a saved checkpoint. */
     static LogVerifier begin(FileLayer files, PartitionPaths paths, long incarnation, long base) throws IOException {
         forget(files, paths);
         return new LogVerifier(files, paths, incarnation, base, new ProducerStates());
@@ -79,7 +79,7 @@ final class LogVerifier implements FrameVisitor, AutoCloseable {
         }
     }
 
-    /** @return null when no place was saved, or a crash has left its files at different places */
+    /** @return null when there is no checkpoint, or a crash has left its files at different positions */
     static @Nullable LogVerifier resume(FileLayer files, PartitionPaths paths, long incarnation) throws IOException {
         MemorySegment bytes =
                 ChecksummedFile.read(files, checkpointPath(paths), ChecksummedFile.CONTENT_AT, CHECKPOINT_MAX_BYTES);

@@ -19,7 +19,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 
-/** Fetches the objects that have what some partitions lack, each once and several at a time. */
+/** Downloads the objects with the frames that a {@link Transfer} still needs, each once and several at a time. */
 final class ObjectFetcher {
     private static final int NAMED_MAX = 5;
 

@@ -16,7 +16,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 
-/** Passes on the pieces of objects in their order, and fetches the next objects meanwhile. */
+/** Passes the pieces of a list of objects to a consumer in order, and downloads the next objects meanwhile. */
 final class ReadAhead {
     private ReadAhead() {}
 

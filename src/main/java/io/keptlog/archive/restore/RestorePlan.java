@@ -3,7 +3,7 @@ package io.keptlog.archive.restore;
 
 import java.util.List;
 
-/** Describes an unfinished restore. It is stored as JSON. */
+/** Which commit an unfinished restore has chosen, so that it can resume after a crash. It is stored as JSON. */
 record RestorePlan(
         String archive,
         String choice,

@@ -10,7 +10,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** The catalog of a restored server. */
+/** Builds the catalog of a restored server from the archived one: keeps only the requested topic, if there is one, and advances the id counters. */
 final class RestoredCatalog {
     private RestoredCatalog() {}
 

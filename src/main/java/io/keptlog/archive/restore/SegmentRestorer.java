@@ -13,7 +13,10 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 
-/** One segment file, put together from pieces that arrive in any order. {@link LogVerifier} verifies them. Thread-safe. */
+/**
+ * Writes one segment file from pieces that arrive in any order, and tracks the byte ranges that are still missing. {@link LogVerifier} verifies them.
+ * Thread-safe.
+ */
 final class SegmentRestorer {
     private final FileLayer files;
     private final Path path;

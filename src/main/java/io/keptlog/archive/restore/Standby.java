@@ -21,8 +21,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps the partitions of an unfinished restore at the archive's newest commit, so that a {@link Restore} with a take-over has little left to do. It
- * only reads the archive, and may be killed at any point. One thread calls {@link #catchUp}; any may ask for the status.
+ * A warm standby: keeps restoring the archive's newest commit, so that a {@link Restore} with a take-over has little left to do. It only reads the archive,
+ * and may be killed at any point. One thread calls {@link #catchUp}; any may ask for the status.
  */
 public final class Standby implements Closeable {
     /** Of the frames that a standby has, a take-over verifies at most so many bytes again; with many partitions, 1 MiB of each. */

@@ -15,8 +15,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The locked data directory or cluster that a restore or a standby fills. No server uses it before {@link #complete}. After a crash at any point, it has
- * the plan and what was fetched. For one thread.
+ * Where a restore or a standby writes: a locked data directory or cluster. No server uses it before {@link #complete}. After a crash at any point, it still
+ * has the {@link RestorePlan} and what was fetched. For one thread.
  */
 interface Target extends Closeable {
     enum Kind {

@@ -7,7 +7,10 @@ import io.keptlog.archive.format.Manifest;
 import java.io.IOException;
 import java.util.List;
 
-/** Brings the partitions of a {@link Target} to a commit, and then to later ones. For one thread. After an exception, close it; the next aim begins anew. */
+/**
+ * Copies the messages of a commit into a {@link Target}, and then those of later commits. For one thread. Close it after an exception; the next transfer
+ * starts from scratch.
+ */
 interface Transfer extends AutoCloseable {
     /** All other partitions will be deleted. */
     void setTargetCommit(List<ArchivedLog> logs, Commits.State commit) throws IOException;

@@ -11,9 +11,8 @@ import org.apache.bookkeeper.mledger.intercept.ManagedLedgerInterceptor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Stands between the managed ledger's queue and its ledger, and runs on the managed ledger's thread. It has two tasks. It refuses appends that were
- * queued behind a failed one; otherwise a later frame could be stored while an earlier one is missing. And it makes the ledger roll, by
- * lowering the limit of entries for exactly one append.
+ * A hook that the managed ledger calls on its own thread before each append. It refuses appends that were queued behind a failed one, so that no frame is
+ * stored after a missing one. It also forces a rollover, by lowering the limit of entries for exactly one append.
  */
 final class AddInterceptor implements ManagedLedgerInterceptor {
     private final ManagedLedgerConfig config;

@@ -10,7 +10,7 @@ import io.netty.buffer.UnpooledByteBufAllocator;
 import io.netty.buffer.UnpooledHeapByteBuf;
 import org.jspecify.annotations.Nullable;
 
-/** The memory that the entries of one partition may take on their way to the bookies. Thread-safe. */
+/** Limits the memory of one partition's in-flight entries. Thread-safe. */
 final class AppendBudget {
     /** An entry that takes longer shows that a bookie is holding the partition up. */
     static final int LATE_MILLIS = 250;

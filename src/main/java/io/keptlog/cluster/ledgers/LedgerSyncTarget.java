@@ -9,8 +9,8 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.storage.SyncTarget;
 
 /**
- * Writes to ledgers. Bookies sync their journals before they answer, so one wait serves both levels of durability, and there is no sync to start. The
- * evidence says PERSISTED only if all bookies are verified to sync.
+ * The durability wait for writes to ledgers. Bookies sync their journals before they respond, so one wait serves both levels of durability, and there is no
+ * sync to start. The evidence says PERSISTED only if all bookies are verified to sync.
  */
 public interface LedgerSyncTarget extends SyncTarget {
     @Override

@@ -19,8 +19,8 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * The changes to an {@link OffsetLedger} since the archive last asked. It has one reader, which proves with a mark that it got the last answer, and
- * gets everything again otherwise. Guarded by the ledger's lock.
+ * Collects the changes to an {@link OffsetLedger} for the archive. Each response has a token, the mark. If the next request does not have that mark, a
+ * response was lost, and the whole state is sent again. Guarded by the ledger's lock.
  */
 final class OffsetChangeFeed {
     /** Besides the consumers that exist, so many deleted ones are remembered for a reader that may never come back. */

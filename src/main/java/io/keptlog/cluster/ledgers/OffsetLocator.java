@@ -13,14 +13,14 @@ import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the entry that holds an offset or a time, by binary search over the first entries of the ledgers and then over the entries of one. Places that were
- * seen before narrow the search; they are only a cache. Thread-safe.
+ * Finds the entry that holds an offset or a time, by binary search over the first entries of the ledgers and then within one ledger. A cache of positions
+ * that were seen before narrows the search. Thread-safe.
  *
  * <p>{@code ledgers} is always a non-empty map from ledger to number of entries.
  */
 final class OffsetLocator {
     private static final int POSITIONS_MAX = 4096;
-    /** A place takes about 100 bytes. All of them may take an eighth of what the recent frames take. */
+    /** A position takes about 100 bytes. All of them may take an eighth of what the recent frames take. */
     private static final int FRAME_BYTES_PER_POSITION = 800;
     /** One in so many entries is remembered. */
     private static final int REMEMBER_EVERY = 64;

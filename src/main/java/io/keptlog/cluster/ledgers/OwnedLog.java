@@ -18,7 +18,7 @@ import java.util.NavigableMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The log of a partition on its owner. Reads are the same whether or not the owner can also write. Everything visible is persisted. */
+/** What {@link LedgerLog} and {@link ReadOnlyLog} share: the reads on a partition's owner. Readers see only what the ack quorum has confirmed. */
 public abstract class OwnedLog implements PartitionLog, LedgerSyncTarget, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(OwnedLog.class);
 

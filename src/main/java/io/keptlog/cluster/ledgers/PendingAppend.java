@@ -7,7 +7,7 @@ import java.lang.foreign.MemorySegment;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** A submitted frame that waits for its answer. */
+/** An in-flight frame that waits for the bookies' response. */
 final class PendingAppend {
     final MemorySegment bytes;
     final FrameHeader header;

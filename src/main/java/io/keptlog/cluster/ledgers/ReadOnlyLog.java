@@ -12,7 +12,10 @@ import io.keptlog.storage.TailWatch;
 import java.util.List;
 import java.util.Map;
 
-/** Refuses writes with a reason. {@code OwnershipBalancer} opens the partition again when there are enough bookies. */
+/**
+ * The log of a partition whose owner cannot create a ledger: it serves reads and refuses writes. {@code OwnershipBalancer} opens the partition again when
+ * there are enough bookies.
+ */
 final class ReadOnlyLog extends OwnedLog {
     private final long endOffset;
     private final long sizeBytes;

@@ -23,7 +23,7 @@ import java.util.List;
 import java.util.concurrent.Semaphore;
 import org.apache.bookkeeper.mledger.impl.ManagedLedgerImpl;
 
-/** The partitions that a restore writes, and what they share. Thread-safe. */
+/** Opens and finishes the {@link RestoredLog}s of a restore, and limits the memory of their in-flight entries. Thread-safe. */
 public final class RestoredLedgers {
     public static final int FRAME_MAX_BYTES = StoredFrame.FRAME_MAX_BYTES;
 

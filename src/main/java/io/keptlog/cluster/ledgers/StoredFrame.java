@@ -11,7 +11,7 @@ import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 
 /**
- * One frame as an entry of a ledger. The header's checksum covers the base offset instead of a place, because the managed ledger may add the same entry
+ * One frame as an entry of a ledger. The header's checksum covers the base offset instead of a position, because the managed ledger may add the same entry
  * again to its next ledger.
  *
  * <p>From a log's first compressed frame on, each entry ends with a u64 behind the frame: the bytes that compression has saved in the log up to and

@@ -9,8 +9,8 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The proof that this cluster wrote the newest commit of an archive: what the file {@code archive-{id}} is to a data directory. The value has a line that
- * names its writer, and then the archive's own text. Only the writer that has opened it last can change it. Thread-safe.
+ * The cluster's record of the last commit that it wrote to an archive; a data directory has the file {@code archive-{id}} for this. The value has a line
+ * that names its writer, and then the archive's own text. Opening it fences earlier writers. Thread-safe.
  */
 public final class ArchiveLineage {
     private static final String PATH = ClusterMetadata.ROOT + "/archive-lineages/";

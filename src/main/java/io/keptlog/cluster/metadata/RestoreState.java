@@ -24,8 +24,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A restore in the metadata store: its lock, its notes, and the head of the catalog. That is a marker until the restore replaces it by the restored
- * catalog, in one step. A broker that starts creates the same value, so only one of the two gets an empty cluster. Thread-safe.
+ * A restore's state in the metadata store: its lock, its checkpoints, and a marker where the head of the catalog belongs. The restore replaces the marker by
+ * the restored catalog in one step. A starting broker creates the same value, so only one of the two gets an empty cluster. Thread-safe.
  */
 public final class RestoreState {
     private static final String LOCK = ClusterMetadata.ROOT + "/restore/lock";

@@ -36,7 +36,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The partitions of all brokers, for the archive. A moment costs a few requests to each broker, which name only the partitions that have changed. Thread-safe. */
+/**
+ * Gives the archive leader access to all partitions, by calling their owners. Capturing a commit takes a few requests to each broker, which name only the
+ * partitions that have changed. Thread-safe.
+ */
 public final class ArchiveClusterView implements ArchivedCluster {
     private static final Logger LOG = LoggerFactory.getLogger(ArchiveClusterView.class);
 

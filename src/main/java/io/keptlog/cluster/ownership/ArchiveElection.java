@@ -16,11 +16,11 @@ import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * Chooses the broker that archives: the one that holds a lock, which ends with its session. The lock decides who tries; {@link ArchiveLineage} and the
- * archive's own numbers decide who can.
+ * Elects the archive leader, which is the broker that holds an ephemeral lock. A former leader that still writes is fenced by {@link ArchiveLineage} and by
+ * the archive's commit numbers.
  *
- * <p>A second value names the cluster's archive, and outlasts the brokers. So a broker with other settings neither archives elsewhere, nor lets retention
- * delete what is not archived. Only one thread may call {@link #round}.
+ * <p>A second, persistent value names the cluster's archive. So a broker with other settings neither archives elsewhere, nor lets retention delete what is
+ * not archived. Only one thread may call {@link #round}.
  */
 final class ArchiveElection {
     private static final String LOCK = ClusterMetadata.ROOT + "/archiver";

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Answers the archive's requests about the partitions that this broker owns. Thread-safe. */
+/** Handles the archive leader's requests for the partitions that this broker owns. Thread-safe. */
 final class ArchiveRequestHandler implements ArchiveCalls.Answers {
     private static final Logger LOG = LoggerFactory.getLogger(ArchiveRequestHandler.class);
 

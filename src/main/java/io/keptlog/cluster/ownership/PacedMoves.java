@@ -9,8 +9,8 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * Runs the moves of partitions, as few at a time as the time allows. A partition has no owner while it moves, and each move takes longer when more run
- * beside it. One thread starts the moves.
+ * Limits how many partitions move at once: as few as the deadline allows. A partition has no owner while it moves, and concurrent moves slow each other
+ * down. One thread starts the moves.
  */
 final class PacedMoves {
     static final int FEW = 2;

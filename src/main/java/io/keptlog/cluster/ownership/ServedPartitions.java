@@ -15,7 +15,7 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.storage.PartitionLog;
 import java.util.List;
 
-/** The partitions of this broker, as the requests of other brokers reach them. Thread-safe. */
+/** Resolves the requests of other brokers to the partitions that this broker owns. Thread-safe. */
 public final class ServedPartitions implements LocalPartitions {
     private final ClusterCatalog catalog;
     private final PartitionOwnership ownership;

@@ -11,8 +11,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongFunction;
 
 /**
- * A list that one broker asks another for again and again, of which only the changes travel. Each side keeps the last version. If their versions differ,
- * after a lost reply or because another broker has asked, the whole list travels. Thread-safe.
+ * A list that one broker polls from another, of which only the changes are sent, as in Kafka's incremental fetch. Each side keeps the last version. If their
+ * versions differ, after a lost response or because another broker has asked, the whole list is sent. Thread-safe.
  *
  * @param <T> a value; the order of the list is not kept
  */

@@ -6,7 +6,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 
-/** Since when bookies are away, as far as this process knows. One thread. */
+/** Tracks how long each bookie has been offline, as far as this process has seen. For one thread. */
 final class AwayBookies {
     private final long goneNanos;
     private final Map<String, Long> awaySince = new HashMap<>();
