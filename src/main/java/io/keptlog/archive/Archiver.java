@@ -10,7 +10,6 @@ import io.keptlog.archive.commit.RefusedException;
 import io.keptlog.archive.commit.Source;
 import io.keptlog.archive.commit.Throttle;
 import io.keptlog.archive.format.ArchiveMarker;
-import io.keptlog.archive.format.ArchivedLog;
 import io.keptlog.archive.format.Manifest;
 import io.keptlog.archive.store.ObjectStore;
 import io.keptlog.domain.ArchiveStatus;
@@ -29,9 +28,6 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.Condition;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -71,10 +67,7 @@ public final class Archiver implements RunningArchive {
     private final Thread thread = Thread.ofPlatform().daemon().name("archive").unstarted(this::run);
     private final ShutdownState shutdown = new ShutdownState();
 
-    private final ReentrantLock lock = new ReentrantLock();
-    private final Condition changed = lock.newCondition();
-    private final AtomicInteger waiters = new AtomicInteger();
-
+    private final ArchiveWaiters waiters;
     private final CommitBudget budget;
 
     /** Used only on a single node. In a cluster, each {@link BrokerArchive} has its own. */
@@ -116,6 +109,7 @@ public final class Archiver implements RunningArchive {
         this.source = source;
         this.clock = clock;
         this.backlog = backlog;
+        this.waiters = new ArchiveWaiters(this::confirmed, backlog, () -> shutdown.reached(Stage.WAITS_ENDED));
         this.budget = new CommitBudget(settings.writeTimeout(), settings.uploadBytesPerSecond(), clock);
         this.totals = Suppliers.memoizeWithExpiration(
                 () -> new Totals(backlog.ofAll(confirmed()), backlog.holes(confirmed())), COUNT_EVERY);
@@ -155,7 +149,7 @@ public final class Archiver implements RunningArchive {
         long bytes = backlog.appendedBytes();
         return () -> shutdown.reached(Stage.LAST_COMMIT)
                 || regular.passed()
-                || (waiters.get() > 0 && forWaiters.passed())
+                || (waiters.any() && forWaiters.passed())
                 || isCurrent(topicQuotas.congestedRound())
                 || isCurrent(congestedRound)
                 || (!is(State.FAILING) && Math.abs(backlog.appendedBytes() - bytes) >= COMMIT_BYTES);
@@ -289,12 +283,7 @@ public final class Archiver implements RunningArchive {
 
     private void wakeWaiters() {
         topicQuotas.wake();
-        lock.lock();
-        try {
-            changed.signalAll();
-        } finally {
-            lock.unlock();
-        }
+        waiters.wake();
     }
 
     Committer.@Nullable Confirmed confirmed() {
@@ -304,42 +293,13 @@ public final class Archiver implements RunningArchive {
 
     @Override
     public long archivedEnd(PartitionRef ref, long incarnation) {
-        ArchivedLog log = Backlog.archived(confirmed(), ref, incarnation);
-        return log == null ? 0 : log.endOffset();
+        return Backlog.archivedEnd(confirmed(), ref, incarnation);
     }
 
     @Override
     public boolean await(PartitionRef ref, long incarnation, long fromOffset, long endOffset, Deadline deadline) {
         budget.writeWaits();
-        waiters.incrementAndGet();
-        lock.lock();
-        try {
-            boolean unused = deadline.await(
-                    changed,
-                    () -> archivedEnd(ref, incarnation) >= endOffset
-                            || shutdown.reached(Stage.WAITS_ENDED)
-                            || backlog.isGone(ref, incarnation));
-        } finally {
-            lock.unlock();
-            waiters.decrementAndGet();
-        }
-        Committer.Confirmed now = confirmed();
-        ArchivedLog log = Backlog.archived(now, ref, incarnation);
-        // A hole from before a purge has offsets that the partition uses again.
-        return endOffset == 0
-                || (now != null
-                        && log != null
-                        && log.endOffset() >= endOffset
-                        && (fromOffset >= log.firstOffset() || !wasSkipped(now, log, fromOffset, endOffset)));
-    }
-
-    /** Whether some of these messages may have been deleted before a commit had them. */
-    private static boolean wasSkipped(Committer.Confirmed now, ArchivedLog log, long fromOffset, long endOffset) {
-        return fromOffset < now.skippedEnds().getOrDefault(log.copy(), 0L)
-                || now.summary().holes().stream()
-                        .anyMatch(hole -> hole.ref().equals(log.ref())
-                                && hole.fromOffset() < endOffset
-                                && fromOffset < hole.toOffset());
+        return waiters.await(ref, incarnation, fromOffset, endOffset, deadline);
     }
 
     @Override

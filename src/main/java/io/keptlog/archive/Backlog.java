@@ -21,6 +21,12 @@ interface Backlog {
         return log != null && log.incarnation() == incarnation ? log : null;
     }
 
+    /** 0 if the archive has nothing of this incarnation. */
+    static long archivedEnd(Committer.@Nullable Confirmed confirmed, PartitionRef ref, long incarnation) {
+        ArchivedLog log = archived(confirmed, ref, incarnation);
+        return log == null ? 0 : log.endOffset();
+    }
+
     AtRisk of(PartitionLog log, Committer.@Nullable Confirmed confirmed);
 
     AtRisk ofAll(Committer.@Nullable Confirmed confirmed);

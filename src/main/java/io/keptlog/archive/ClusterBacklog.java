@@ -144,9 +144,8 @@ final class ClusterBacklog implements Backlog {
 
     @Override
     public AtRisk of(PartitionLog log, Committer.@Nullable Confirmed confirmed) {
-        ArchivedLog archived =
-                Backlog.archived(confirmed, log.spec().ref(), log.spec().incarnation());
-        return of(log, archived == null ? 0 : archived.endOffset());
+        return of(
+                log, Backlog.archivedEnd(confirmed, log.spec().ref(), log.spec().incarnation()));
     }
 
     @Override
