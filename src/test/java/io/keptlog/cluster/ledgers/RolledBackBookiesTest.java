@@ -25,6 +25,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import org.apache.bookkeeper.client.LedgerMetadataBuilder;
+import org.apache.bookkeeper.net.BookieId;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -184,7 +186,7 @@ class RolledBackBookiesTest {
     /** Three owners: before the first new message, with it, and after it. */
     private static void assertLost(PartitionSpec spec, List<Long> kept, long from, long to) {
         var expected = new ArrayList<Object>(kept);
-        expected.add(new Gap(from, to, Gap.Reason.DAMAGE));
+        expected.add(damage(from, to));
         for (int owner = 0; owner < 3; owner++) {
             try (LedgerLog log = broker.reopen(spec, POLICY)) {
                 assertThat(seen(log)).isEqualTo(expected);
@@ -212,7 +214,7 @@ class RolledBackBookiesTest {
     void anOwnerWithTooFewBookiesNamesTheLossToo() {
         for (int owner = 0; owner < 2; owner++) {
             try (OwnedLog log = broker.storage.openLog(READ_ONLY, new QuorumPolicy(9, 2, 2))) {
-                assertThat(seen(log)).containsExactly(new Gap(0, 5, Gap.Reason.DAMAGE));
+                assertThat(seen(log)).containsExactly(damage(0, 5));
             }
         }
         assertLost(READ_ONLY, List.of(), 0, 5);
@@ -282,14 +284,80 @@ class RolledBackBookiesTest {
         stillOwned.close();
 
         try (LedgerLog log = broker.reopen(STILL_OWNED, POLICY)) {
-            assertThat(seen(log)).containsExactly(0L, 1L, 2L, new Gap(3, 33, Gap.Reason.DAMAGE), 33L, 34L);
+            assertThat(seen(log)).containsExactly(0L, 1L, 2L, damage(3, 33), 33L, 34L);
             try (Slice inside = log.read(20, 1, 1 << 20, Visibility.TOPIC)) {
-                assertThat(inside.gap()).isEqualTo(new Gap(20, 33, Gap.Reason.DAMAGE));
+                assertThat(inside.gap()).isEqualTo(damage(20, 33));
             }
         }
         assertThat(reports(STILL_OWNED))
                 .extracting(RecoveryReport::fromOffset, RecoveryReport::toOffset)
                 .containsExactly(tuple(3L, 33L));
+    }
+
+    @Test
+    void theLossOfOneBookieOfAStripeLeavesTheOtherEntriesReadable() throws Exception {
+        PartitionSpec spec = spec();
+        long ledgerId;
+        try (LedgerLog log = broker.create(spec, new QuorumPolicy(2, 1, 1))) {
+            fill(log, "striped", 6);
+            ledgerId = log.openLedger();
+            log.drain(soon());
+        }
+        BookieId first = ensemble(ledgerId).getFirst();
+        setEnsemble(ledgerId, List.of(first, first));
+
+        try (LedgerLog log = broker.reopen(spec, POLICY)) {
+            assertThat(seen(log)).containsExactly(0L, damage(1, 2), 2L, damage(3, 4), 4L, damage(5, 6));
+            assertThat(append(log, "new").baseOffset()).isEqualTo(6);
+        }
+        assertThat(reports(spec)).extracting(RecoveryReport::fromOffset).containsExactlyInAnyOrder(1L, 3L, 5L);
+    }
+
+    @Test
+    void entriesThatComeBackAreReadAgainUnlessNewMessagesMayHaveTheirOffsets() throws Exception {
+        PartitionSpec spec = spec();
+        var oneCopy = new QuorumPolicy(1, 1, 1);
+        long ledgerId;
+        try (LedgerLog log = broker.create(spec, oneCopy)) {
+            append(log, "marked", "marked");
+            log.saveHighWaterMark(null);
+            append(log, "unmarked", "unmarked", "unmarked");
+            ledgerId = log.openLedger();
+        }
+        List<BookieId> right = ensemble(ledgerId);
+        setEnsemble(
+                ledgerId,
+                cluster.bookies().stream()
+                        .map(bookie -> BookieId.parse(bookie.id()))
+                        .filter(id -> !right.contains(id))
+                        .toList());
+        try (LedgerLog log = broker.reopen(spec, oneCopy)) {
+            assertThat(append(log, "new").baseOffset()).isEqualTo(2);
+        }
+
+        setEnsemble(ledgerId, right);
+
+        try (LedgerLog log = broker.reopen(spec, oneCopy)) {
+            assertThat(readAll(log, 0)).containsExactly("marked", "marked", "new");
+        }
+    }
+
+    private static Gap damage(long from, long to) {
+        return new Gap(from, to, Gap.Reason.DAMAGE);
+    }
+
+    private static List<BookieId> ensemble(long ledgerId) {
+        return broker.client.find(ledgerId, soon()).getEnsembleAt(0);
+    }
+
+    /** A bookie that never had an entry answers as one that was rolled back. */
+    private static void setEnsemble(long ledgerId, List<BookieId> bookies) throws Exception {
+        var ledgers = broker.client.context().getLedgerManager();
+        var stored = soon().get(ledgers.readLedgerMetadata(ledgerId));
+        var changed = LedgerMetadataBuilder.from(stored.getValue())
+                .replaceEnsembleEntry(0, bookies)
+                .build();
+        soon().get(ledgers.writeLedgerMetadata(ledgerId, changed, stored.getVersion()));
     }
 
     @Test
