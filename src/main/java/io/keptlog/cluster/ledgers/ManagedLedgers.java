@@ -182,7 +182,7 @@ final class ManagedLedgers {
      */
     static void trim(ManagedLedgerImpl ledger, EntryPosition last, Map<String, String> properties, Deadline deadline)
             throws ExecutionException, TimeoutException {
-        deadline.get(call(UpdatePropertiesCallback.class, c -> ledger.asyncSetProperties(properties, c, null)));
+        deadline.get(setProperties(ledger, properties));
         ManagedCursor cursor = deadline.get(call(
                 OpenCursorCallback.class, c -> ledger.asyncOpenCursor(TRIM_CURSOR, InitialPosition.Earliest, c, null)));
         Position through = PositionFactory.create(last.ledgerId(), last.entryId());
@@ -204,6 +204,10 @@ final class ManagedLedgers {
         } finally {
             retain(config, -1);
         }
+    }
+
+    static CompletableFuture<Object> setProperties(ManagedLedgerImpl ledger, Map<String, String> properties) {
+        return call(UpdatePropertiesCallback.class, c -> ledger.asyncSetProperties(properties, c, null));
     }
 
     void close() {

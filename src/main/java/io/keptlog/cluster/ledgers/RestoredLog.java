@@ -19,7 +19,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import org.apache.bookkeeper.mledger.AsyncCallbacks.AddEntryCallback;
-import org.apache.bookkeeper.mledger.AsyncCallbacks.UpdatePropertiesCallback;
 import org.apache.bookkeeper.mledger.ManagedLedgerConfig;
 import org.apache.bookkeeper.mledger.ManagedLedgerException;
 import org.apache.bookkeeper.mledger.Position;
@@ -219,23 +218,10 @@ final class RestoredLog implements ClusterWriter.Log, AddEntryCallback {
     }
 
     private void store(TrimCheckpoint tail) {
-        var stored = new CompletableFuture<Boolean>();
-        ledger.asyncSetProperties(
-                tail.properties(),
-                new UpdatePropertiesCallback() {
-                    @Override
-                    public void updatePropertiesComplete(Map<String, String> properties, Object context) {
-                        stored.complete(true);
-                    }
-
-                    @Override
-                    public void updatePropertiesFailed(ManagedLedgerException cause, Object context) {
-                        stored.completeExceptionally(cause);
-                    }
-                },
-                null);
         var unused = ClusterErrors.await(
-                stored, deadline(), "The first offset of partition " + spec.ref() + " cannot be stored");
+                ManagedLedgers.setProperties(ledger, tail.properties()),
+                deadline(),
+                "The first offset of partition " + spec.ref() + " cannot be stored");
         trimmed = tail;
     }
 

@@ -4,6 +4,7 @@ package io.keptlog.cluster.metadata;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.keptlog.cluster.support.ClusterErrors;
+import io.keptlog.storage.ArchivedCluster;
 import java.util.OptionalLong;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -12,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * The cluster's record of the last commit that it wrote to an archive; a data directory has the file {@code archive-{id}} for this. The value has a line
  * that names its writer, and then the archive's own text. Opening it fences earlier writers. Thread-safe.
  */
-public final class ArchiveLineage {
+public final class ArchiveLineage implements ArchivedCluster.Lineage {
     private static final String PATH = ClusterMetadata.ROOT + "/archive-lineages/";
 
     private final ClusterMetadata metadata;
@@ -35,7 +36,7 @@ public final class ArchiveLineage {
 
     /** @return null when the cluster has never written to this archive */
     public static @Nullable String read(ClusterMetadata metadata, String archiveId) {
-        return new ArchiveLineage(metadata, archiveId).content();
+        return new ArchiveLineage(metadata, archiveId).read();
     }
 
     /**
@@ -50,12 +51,13 @@ public final class ArchiveLineage {
         return opened;
     }
 
-    /** @return null when the cluster has never written to this archive */
-    public synchronized @Nullable String content() {
+    @Override
+    public synchronized @Nullable String read() {
         return content.isEmpty() ? null : content;
     }
 
     /** @throws io.keptlog.domain.KeptlogException NOT_PRIMARY: another writer has opened it since */
+    @Override
     public synchronized void write(String next) {
         byte[] bytes = (writer + next).getBytes(UTF_8);
         OptionalLong stored = metadata.replaceByUnique(path, bytes, version);
@@ -68,6 +70,7 @@ public final class ArchiveLineage {
     }
 
     /** @throws io.keptlog.domain.KeptlogException NOT_PRIMARY: another writer has opened it since */
+    @Override
     public void requireOwn() {
         var unused = ownValue();
     }

@@ -218,23 +218,7 @@ public final class ArchiveClusterView implements ArchivedCluster {
 
     @Override
     public Lineage openLineage(String archiveId, String term) {
-        ArchiveLineage lineage = ArchiveLineage.open(metadata, archiveId, () -> election.requireLeader(term));
-        return new Lineage() {
-            @Override
-            public @Nullable String read() {
-                return lineage.content();
-            }
-
-            @Override
-            public void write(String content) {
-                lineage.write(content);
-            }
-
-            @Override
-            public void requireOwn() {
-                lineage.requireOwn();
-            }
-        };
+        return ArchiveLineage.open(metadata, archiveId, () -> election.requireLeader(term));
     }
 
     @Override

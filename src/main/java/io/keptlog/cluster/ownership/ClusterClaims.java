@@ -12,15 +12,10 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.Settled;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Takes the calls of groups to the owner of their partition, which keeps the claims in the ledger of its consumer offsets. Thread-safe. */
 public final class ClusterClaims implements ClaimRouter {
-    /** Refusals that no bookie was asked about, and that another owner could contradict. */
-    private static final Set<ErrorCode> FROM_MEMORY =
-            Set.of(ErrorCode.CLAIM_EXPIRED, ErrorCode.ACK_OUT_OF_ORDER, ErrorCode.INVALID_OFFSET, ErrorCode.NOT_FOUND);
-
     private final PartitionOwnership ownership;
     private final PartitionRouter router;
     private final PeerClient peers;
@@ -59,16 +54,9 @@ public final class ClusterClaims implements ClaimRouter {
             throw ClusterErrors.notPrimary("This broker is still starting.");
         }
         OwnedPartition owned = ownership.acquireForRead(partition);
-        try {
-            R reply = here.call(owned.log(), owned.offsets().claims(groupId), groupId, call, deadline);
-            // What the ack quorum has confirmed stands, whoever owns the partition by now.
-            boolean confirmed = reply instanceof Settled || (reply instanceof Grant grant && !grant.isEmpty());
-            return confirmed ? reply : ownership.current(reply);
-        } catch (KeptlogException e) {
-            if (FROM_MEMORY.contains(e.code())) {
-                ownership.current(owned);
-            }
-            throw e;
-        }
+        R reply = here.call(owned.log(), owned.offsets().claims(groupId), groupId, call, deadline);
+        // What the ack quorum has confirmed stands, whoever owns the partition by now.
+        boolean confirmed = reply instanceof Settled || (reply instanceof Grant grant && !grant.isEmpty());
+        return confirmed ? reply : ownership.current(reply);
     }
 }

@@ -304,7 +304,7 @@ public final class PartitionOwnership {
         }
     }
 
-    /** The same for refusals that no bookie was asked about. */
+    /** Checks the lease for refusals that were decided from memory alone, because another owner could contradict them. */
     KeptlogException current(KeptlogException refusal) {
         boolean fromMemory =
                 switch (refusal.code()) {
@@ -313,6 +313,10 @@ public final class PartitionOwnership {
                             OFFSET_MISMATCH,
                             CONSUMER_OFFSET_NOT_FOUND,
                             INVALID_IDENTIFIER,
+                            CLAIM_EXPIRED,
+                            ACK_OUT_OF_ORDER,
+                            INVALID_OFFSET,
+                            NOT_FOUND,
                             TOO_MANY_CONSUMER_OFFSETS -> true;
                     default -> false;
                 };
