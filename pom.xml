@@ -221,6 +221,11 @@
           <groupId>org.rocksdb</groupId>
           <artifactId>rocksdbjni</artifactId>
         </exclusion>
+        <!-- For Pulsar's own client. LeftOutLibrariesIT checks that nothing begins to use it, nor Jetty or what gRPC goes without. -->
+        <exclusion>
+          <groupId>io.netty</groupId>
+          <artifactId>netty-resolver-dns</artifactId>
+        </exclusion>
         <!-- Other metadata stores, exporters of metrics and native TLS: nothing here reaches them. -->
         <exclusion>
           <groupId>io.grpc</groupId>
@@ -301,6 +306,10 @@
           <groupId>org.eclipse.jetty.ee8</groupId>
           <artifactId>*</artifactId>
         </exclusion>
+        <exclusion>
+          <groupId>org.eclipse.jetty</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
       </exclusions>
     </dependency>
     <dependency>
@@ -316,11 +325,6 @@
       <artifactId>opentelemetry-api</artifactId>
     </dependency>
     <dependency>
-      <!-- Never started. BookKeeper's PrometheusMetricsProvider, which the bookies of dev-cluster use, does not load without its Handler. -->
-      <groupId>org.eclipse.jetty</groupId>
-      <artifactId>jetty-server</artifactId>
-    </dependency>
-    <dependency>
       <!-- BookKeeper's metrics class names a servlet of it. -->
       <groupId>javax.servlet</groupId>
       <artifactId>javax.servlet-api</artifactId>
@@ -330,10 +334,28 @@
       <!-- Between the brokers of a cluster. -->
       <groupId>io.grpc</groupId>
       <artifactId>grpc-netty</artifactId>
+      <exclusions>
+        <!-- gRPC compresses by itself, and knows only HTTP proxies. -->
+        <exclusion>
+          <groupId>io.netty</groupId>
+          <artifactId>netty-codec-compression</artifactId>
+        </exclusion>
+        <exclusion>
+          <groupId>io.netty</groupId>
+          <artifactId>netty-codec-socks</artifactId>
+        </exclusion>
+      </exclusions>
     </dependency>
     <dependency>
       <groupId>io.grpc</groupId>
       <artifactId>grpc-protobuf</artifactId>
+      <exclusions>
+        <!-- Only for rich error details. -->
+        <exclusion>
+          <groupId>com.google.api.grpc</groupId>
+          <artifactId>proto-google-common-protos</artifactId>
+        </exclusion>
+      </exclusions>
     </dependency>
     <dependency>
       <groupId>io.grpc</groupId>

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A broker reaches ZooKeeper over TLS with the settings of docs/reference/cluster.md. The bookie uses the other port. */
+/** A broker reaches ZooKeeper over TLS and logs in, with the settings of docs/reference/cluster.md. The bookie uses the other port. */
 @Tag("long")
 class ZooKeeperTlsIT {
     @TempDir
@@ -46,6 +46,7 @@ class ZooKeeperTlsIT {
                 client.produce(topic, 0, "kept");
 
                 assertThat(client.readAll(topic, 0)).containsExactly("kept");
+                assertThat(broker.log()).doesNotContain("not logged in to ZooKeeper");
             }
         }
     }
@@ -68,6 +69,9 @@ class ZooKeeperTlsIT {
                 List.of(
                         ServerProcess.java(),
                         "-XX:TieredStopAtLevel=1",
+                        "-Dzookeeper.authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
+                        "-Dzookeeper.fips-mode=false",
+                        login("Server", "user_keptlog=\"a word\""),
                         "-cp",
                         System.getProperty("java.class.path"),
                         ZooKeeperServerMain.class.getName(),
@@ -76,9 +80,19 @@ class ZooKeeperTlsIT {
                 directory.resolve("zookeeper.log"));
     }
 
-    private ServerProcess broker(Path keys, int securePort) {
+    /** The option for a JVM that has this section in its file of logins. */
+    private String login(String section, String user) throws IOException {
+        return "-Djava.security.auth.login.config="
+                + Files.writeString(
+                        directory.resolve(section + ".conf"),
+                        section + " { org.apache.zookeeper.server.auth.DigestLoginModule required " + user + "; };");
+    }
+
+    private ServerProcess broker(Path keys, int securePort) throws IOException {
         return ServerProcess.start(
                 directory.resolve("broker"),
+                "-Dzookeeper.fips-mode=false",
+                login("Client", "username=\"keptlog\" password=\"a word\""),
                 "-Dzookeeper.client.secure=true",
                 "-Dzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty",
                 "-Dzookeeper.ssl.trustStore.location=" + TestKeys.certificate(keys),
