@@ -18,6 +18,9 @@ import io.keptlog.service.groups.QueueService.VisibilityChange;
 import io.keptlog.service.sqs.QueueAdmin;
 import io.keptlog.service.sqs.QueueAttribute;
 import io.keptlog.service.sqs.SqsException;
+import io.keptlog.service.workers.WorkerRegistry;
+import io.keptlog.service.workers.WorkerRegistry.Worker;
+import io.keptlog.service.workers.WorkerService;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -27,10 +30,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.http.HttpHeaders;
 import org.springframework.stereotype.Component;
 
 /** ReceiveMessage, and the actions that take the handles of received messages. */
@@ -41,6 +46,8 @@ class ReceiveActions {
     private static final String VISIBILITY = "VisibilityTimeout";
 
     private final QueueService queues;
+    private final WorkerService workers;
+    private final WorkerRegistry registry;
     private final QueueAdmin admin;
     private final QueueAccess access;
     private final RequestBudget budget;
@@ -49,12 +56,16 @@ class ReceiveActions {
 
     ReceiveActions(
             QueueService queues,
+            WorkerService workers,
+            WorkerRegistry registry,
             QueueAdmin admin,
             QueueAccess access,
             RequestBudget budget,
             ServiceObserver observer,
             InstantSource clock) {
         this.queues = queues;
+        this.workers = workers;
+        this.registry = registry;
         this.admin = admin;
         this.access = access;
         this.budget = budget;
@@ -102,17 +113,40 @@ class ReceiveActions {
                                 : Integer.parseInt(QueueAttribute.RECEIVE_MESSAGE_WAIT_TIME_SECONDS.stored(queue))),
                 visibilityMillis(given));
         MessageBody.of(call.request()).releaseIfSmall();
+        Consumer<Runnable> around = sleep -> {
+            budget.whileWaiting(userId, sleep);
+            access.again(call, queue);
+            if (ClosedByClient.test(call.request())) {
+                throw new Gone();
+            }
+        };
         try {
-            return queues.receive(queue, request, sleep -> {
-                budget.whileWaiting(userId, sleep);
-                access.again(call, queue);
-                if (ClosedByClient.test(call.request())) {
-                    throw new Gone();
-                }
-            });
+            return workers.receiving(
+                    queue, worker(call), request.leaseMillis(), () -> queues.receive(queue, request, around));
         } catch (Gone e) {
             return null;
         }
+    }
+
+    /** Behind the SDK's name and version, its User-Agent can differ from call to call. */
+    private static Worker worker(SqsCall call) {
+        String agent = Objects.requireNonNullElse(call.request().getHeader(HttpHeaders.USER_AGENT), "");
+        return new Worker(call.account().userId(), call.request().getRemoteAddr(), agent.split(" ", 2)[0]);
+    }
+
+    private Results delete(SqsCall call, Queue queue, List<String> handles) {
+        Results results = queues.delete(queue, handles);
+        handles.forEach(handle -> registry.finished(handle, 1));
+        results.receipts()
+                .forEach(receipt -> ReplyHeader.ACK.add(
+                        call.response(), ReceiptReply.of(receipt).header()));
+        return results;
+    }
+
+    private Results changeVisibility(SqsCall call, Queue queue, List<VisibilityChange> changes) {
+        Results results = queues.changeVisibility(queue, call.account().userId(), changes);
+        changes.forEach(change -> registry.extended(change.handle(), change.leaseMillis()));
+        return results;
     }
 
     private static @Nullable Long visibilityMillis(Parameters given) {
@@ -125,7 +159,7 @@ class ReceiveActions {
                 .map(handle -> new VisibilityChange(handle, 0))
                 .toList();
         try {
-            var unused = queues.changeVisibility(queue, call.account().userId(), atOnce);
+            var unused = changeVisibility(call, queue, atOnce);
         } catch (KeptlogException e) {
             LOG.info(
                     "Messages that did not reach their receiver wait for their visibility timeout: queue={}: {}",
@@ -136,35 +170,22 @@ class ReceiveActions {
 
     void delete(SqsCall call) throws IOException {
         Queue queue = access.queue(call);
-        replySingle(
-                call,
-                acknowledged(
-                        call, queues.delete(queue, List.of(call.parameters().requiredText(HANDLE)))));
+        replySingle(call, delete(call, queue, List.of(call.parameters().requiredText(HANDLE))));
     }
 
     void deleteBatch(SqsCall call) throws IOException {
         Queue queue = access.queue(call);
-        batch(call, entry -> entry.requiredText(HANDLE), handles -> acknowledged(call, queues.delete(queue, handles)));
-    }
-
-    private static Results acknowledged(SqsCall call, Results results) {
-        results.receipts()
-                .forEach(receipt -> ReplyHeader.ACK.add(
-                        call.response(), ReceiptReply.of(receipt).header()));
-        return results;
+        batch(call, entry -> entry.requiredText(HANDLE), handles -> delete(call, queue, handles));
     }
 
     void changeVisibility(SqsCall call) throws IOException {
         Queue queue = access.queue(call);
-        replySingle(call, queues.changeVisibility(queue, call.account().userId(), List.of(change(call.parameters()))));
+        replySingle(call, changeVisibility(call, queue, List.of(change(call.parameters()))));
     }
 
     void changeVisibilityBatch(SqsCall call) throws IOException {
         Queue queue = access.queue(call);
-        batch(
-                call,
-                ReceiveActions::change,
-                changes -> queues.changeVisibility(queue, call.account().userId(), changes));
+        batch(call, ReceiveActions::change, changes -> changeVisibility(call, queue, changes));
     }
 
     private static VisibilityChange change(Parameters given) {

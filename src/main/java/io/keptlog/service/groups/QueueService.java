@@ -78,11 +78,12 @@ public final class QueueService {
             return parts.isEmpty();
         }
 
+        public List<Delivery> deliveries() {
+            return parts.stream().flatMap(part -> part.deliveries.stream()).toList();
+        }
+
         public List<String> handles() {
-            return parts.stream()
-                    .flatMap(part -> part.deliveries.stream())
-                    .map(Delivery::handle)
-                    .toList();
+            return deliveries().stream().map(Delivery::handle).toList();
         }
 
         private int size() {

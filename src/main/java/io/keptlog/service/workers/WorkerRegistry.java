@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,7 +23,7 @@ public final class WorkerRegistry {
     private static final int CLAIMS_MAX = 20_000;
 
     private static final int OFFSETS_PER_CLAIM = 32;
-    /** Longer than a claim can wait. */
+    /** A claim can wait for 60 s of this. */
     private static final Duration REMEMBERED = Duration.ofSeconds(90);
 
     private final Cache<Member, Activity> workers;
@@ -40,7 +41,7 @@ public final class WorkerRegistry {
 
     private record Member(ClaimId.Group group, Worker worker) {}
 
-    static final class Activity {
+    private static final class Activity {
         private final AtomicInteger waiting = new AtomicInteger();
         private volatile long lastSeenMillis;
     }
@@ -84,17 +85,16 @@ public final class WorkerRegistry {
                 .build();
     }
 
-    /** The worker counts as waiting until {@link #claimEnds}. */
-    Activity claimBegins(ClaimId.Group group, Worker worker) {
+    <T extends @Nullable Object> T whileWaiting(ClaimId.Group group, Worker worker, Supplier<T> claim) {
         Activity activity = workers.get(new Member(group, worker), first -> new Activity());
         activity.lastSeenMillis = clock.millis();
         activity.waiting.incrementAndGet();
-        return activity;
-    }
-
-    void claimEnds(Activity activity) {
-        activity.waiting.decrementAndGet();
-        activity.lastSeenMillis = clock.millis();
+        try {
+            return claim.get();
+        } finally {
+            activity.waiting.decrementAndGet();
+            activity.lastSeenMillis = clock.millis();
+        }
     }
 
     void granted(

@@ -4,6 +4,7 @@ package io.keptlog.service.workers;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.claims.ClaimId;
+import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.JobChoice;
 import io.keptlog.domain.claims.JobPage.Listed;
 import io.keptlog.domain.claims.JobState;
@@ -11,6 +12,9 @@ import io.keptlog.service.groups.ClaimService.Claimed;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.service.groups.JobService;
 import io.keptlog.service.groups.JobService.Position;
+import io.keptlog.service.groups.Queue;
+import io.keptlog.service.groups.QueueService.Delivery;
+import io.keptlog.service.groups.QueueService.Received;
 import io.keptlog.service.workers.WorkerRegistry.Held;
 import io.keptlog.service.workers.WorkerRegistry.Snapshot;
 import io.keptlog.service.workers.WorkerRegistry.Worker;
@@ -49,22 +53,24 @@ public final class WorkerService {
     /** Runs a claim, and remembers who has got its messages. */
     public @Nullable Claimed claiming(GroupName name, Worker worker, Supplier<@Nullable Claimed> claim) {
         ClaimId.Group group = idOf(name);
-        WorkerRegistry.Activity activity = registry.claimBegins(group, worker);
-        try {
-            Claimed got = claim.get();
-            if (got != null) {
-                registry.granted(
-                        group,
-                        worker,
-                        got.claimId(),
-                        got.partitionId(),
-                        got.grant().offsets(),
-                        got.grant().leaseMillis());
-            }
-            return got;
-        } finally {
-            registry.claimEnds(activity);
+        Claimed got = registry.whileWaiting(group, worker, claim);
+        if (got != null) {
+            Grant grant = got.grant();
+            registry.granted(group, worker, got.claimId(), got.partitionId(), grant.offsets(), grant.leaseMillis());
         }
+        return got;
+    }
+
+    /** The same for a receive from a queue. The handle of each message counts as the id of a claim. */
+    public Received receiving(Queue queue, Worker worker, @Nullable Long leaseMillis, Supplier<Received> receive) {
+        ClaimId.Group group = new NamedGroup(queue.topic(), queue.group()).id();
+        Received got = registry.whileWaiting(group, worker, receive);
+        long lease =
+                Objects.requireNonNullElse(leaseMillis, queue.group().options().leaseMillis());
+        for (Delivery one : got.deliveries()) {
+            registry.granted(group, worker, one.handle(), one.partitionId(), new long[] {one.offset()}, lease);
+        }
+        return got;
     }
 
     private ClaimId.Group idOf(GroupName name) {

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.http.sqs;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.system.harness.Await;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+
+/** The receivers of a queue are the workers of its group. */
+class SqsWorkersTest extends SqsFixture {
+    @Test
+    void aReceiverIsListedWhileItWaitsAndWithWhatItHolds() {
+        addQueue("jobs", "mails");
+        String workers = stream + "/topics/jobs/consumer-groups/for-mails/workers";
+        var waiting = CompletableFuture.supplyAsync(() -> sqs.on("mails", "ReceiveMessage", "'WaitTimeSeconds': 20"));
+        Await.until(
+                "a waiting receiver",
+                Duration.ofSeconds(20),
+                () -> root.get(workers).at("/workers/0/waiting").asInt(0) == 1);
+
+        sqs.on("jobs", "SendMessage", "'MessageBody': 'hello'").expect(200);
+        String handle = waiting.join().text("/Messages/0/ReceiptHandle");
+
+        assertThat(root.get(workers)
+                        .has("/workers/0/waiting", 0)
+                        .has("/workers/0/running", 1)
+                        .has("/workers/0/address", "127.0.0.1")
+                        .at("/workers"))
+                .hasSize(1);
+        sqs.on("mails", "DeleteMessage", "'ReceiptHandle': '" + handle + "'").expect(200);
+        root.get(workers).has("/workers/0/running", 0);
+    }
+}
