@@ -2730,6 +2730,10 @@ paths:
                   type: string
                   description: "The pause before the messages come again, with its\
                     \ unit; at most 30d."
+                detail:
+                  type: string
+                  description: "Such as a stack trace, for the job's failures. Of\
+                    \ more than 8 KiB, the beginning and the end are kept."
                 min_delay:
                   type: string
                   description: "Instead of delay: the pause is the longer of this\

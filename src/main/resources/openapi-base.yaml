@@ -142,6 +142,7 @@ paths:
                 delay: {type: string, description: "The pause before the messages come again, with its unit; at most 30d."}
                 min_delay: {type: string, description: "Instead of delay: the pause is the longer of this and the back-off."}
                 reason: {type: string, description: The job keeps its first 255 bytes.}
+                detail: {type: string, description: "Such as a stack trace, for the job's failures. Of more than 8 KiB, the beginning and the end are kept."}
       responses:
         "200":
           description: The messages are released.
