@@ -4,12 +4,15 @@ package io.keptlog.reference;
 import static io.keptlog.reference.Page.code;
 import static io.keptlog.reference.Page.plain;
 import static org.springframework.test.util.ReflectionTestUtils.getField;
+import static org.springframework.test.util.ReflectionTestUtils.invokeMethod;
 
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
+import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.service.catalog.ClusterStreamOptions;
 import io.keptlog.service.catalog.TopicOption;
 import io.keptlog.service.catalog.TopicOption.OptionSpec;
 import io.keptlog.service.catalog.TopicOption.OptionValue;
+import io.keptlog.service.groups.GroupOption;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
@@ -27,6 +30,7 @@ final class OptionsPage {
                 `--option KEY=VALUE`. `GET /options/topic` and `GET /options/stream` list those that your server has.
                 """);
         topics(page);
+        groups(page);
         streams(page);
         return page.heading(2, "Units")
                 .paragraph(
@@ -75,6 +79,20 @@ final class OptionsPage {
         }
         int power = Math.min(3, Long.numberOfTrailingZeros(number) / 10);
         return (number >> (10 * power)) + List.of("", " KiB", " MiB", " GiB").get(power);
+    }
+
+    private static void groups(Page page) {
+        page.heading(2, "Groups")
+                .paragraph(
+                        """
+                A `PUT` of the group with `{"options": {…}}` changes them, and `null` returns one to its default. Setting an option needs
+                `manage_topic`. So does resetting or deleting a group that has options, and storing or deleting its offset.
+                """)
+                .table("option", "default", "meaning");
+        for (GroupOption option : GroupOption.values()) {
+            String value = invokeMethod(option, "value", GroupOptions.DEFAULT, "");
+            page.row(code(option.key()), value.isEmpty() ? "none" : code(value), Javadoc.of(option));
+        }
     }
 
     private static void streams(Page page) {

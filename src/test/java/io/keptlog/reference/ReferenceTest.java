@@ -4,14 +4,18 @@ package io.keptlog.reference;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.service.groups.GroupOption;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
+import org.springframework.test.util.ReflectionTestUtils;
 
 /** The generated pages of docs/reference say what the code says now. */
 class ReferenceTest {
@@ -25,6 +29,15 @@ class ReferenceTest {
             "errors.md", ApiPages::errors,
             "warnings.md", ApiPages::warnings,
             "headers.md", ApiPages::headers));
+
+    /** Annotations take only constants, so these lists cannot be derived. */
+    @Test
+    void theHelpAndTheApiNameEveryOptionOfAGroup() throws ClassNotFoundException {
+        for (String type : List.of("io.keptlog.cli.admin.GroupCommand", "io.keptlog.http.groups.GroupController")) {
+            String listed = (String) ReflectionTestUtils.getField(Class.forName(type), "OPTIONS");
+            assertThat(listed.split("\\W+")).as(type).containsAll(GroupOption.KEYS);
+        }
+    }
 
     @TestFactory
     Stream<DynamicTest> everyPageIsCurrent() {

@@ -17,18 +17,38 @@ import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 
-/** The options of a consumer group, in the order in which clients see them, and their values as text. */
+/**
+ * The options of a consumer group, in the order in which clients see them, and their values as text. The comment of a constant is its entry in
+ * docs/reference/options.md.
+ */
 public enum GroupOption {
+    /**
+     * {@code key}: one claim at a time for each key. {@code partition}: one claim at a time in each partition. {@code none}: no order. The
+     * group's first claim fixes it.
+     */
     ORDER,
+    /** Where the group begins in a partition without a stored offset: {@code first}, {@code now}, an RFC 3339 time, or a duration ago. */
     START,
+    /** How long a worker has a claim before its messages come again, from 1s to 1h. */
     LEASE,
+    /** The pause before the first retry, at most 30d. It doubles with each further retry, and jitter adds up to 20 %. */
     BACKOFF,
+    /** The longest pause before a retry, at most 30d. A longer {@code backoff} raises its default. */
     BACKOFF_MAX,
+    /** After so many deliveries, a message is a dead letter. At most 10,000. */
     MAX_DELIVERIES,
+    /** A topic of the same stream that gets the dead letters. */
     DEAD_LETTER_TOPIC,
+    /**
+     * What happens to a dead letter if there is no such topic. {@code block} keeps it until somebody retries or skips it. {@code skip}
+     * counts it, logs it and goes on.
+     */
     ON_DEAD_LETTER,
+    /** A message can be claimed this long after its append, at most 30d. */
     DELAY,
+    /** A paused group hands out nothing. Open claims can still be acknowledged. */
     PAUSED,
+    /** The group pauses itself after so many dead letters in a row in one partition; 0 means never. */
     PAUSE_AFTER,
     /**
      * Makes the group an SQS queue of this name, which must be unique in the stream. A queue has the order {@code none}, or {@code key} if its name ends in
