@@ -218,6 +218,22 @@ class ClusterHttpTest {
         }
     }
 
+    @Test
+    void aQueueWorksThroughEitherBrokerAndKeepsItsLeasesWhenOneLeaves() {
+        QueueThroughTwoBrokers queue;
+        try (ConfigurableApplicationContext second = startBroker("second")) {
+            LocalCluster.awaitSyncedBookies(clientOf(second), 3);
+            queue = new QueueThroughTwoBrokers(client, urlOf(server));
+            queue.workThroughBoth(urlOf(second));
+        }
+        queue.finishAlone();
+    }
+
+    private static String urlOf(ConfigurableApplicationContext broker) {
+        return "http://127.0.0.1:"
+                + ((ServletWebServerApplicationContext) broker).getWebServer().getPort();
+    }
+
     /** One of the two brokers owns the partition, and the other one forwards. */
     @Test
     void bothBrokersRefuseWhatIsMeantForAnEarlierIncarnationOrAnotherOffset() {
