@@ -18,7 +18,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Makes sure that no job is handed out without its message once its segment is deleted. It was usually carried. If it is gone, the job counts as lost. If it
- * is damaged, the job is put off, so that it holds up only its key until a repair or an operator decides. Use it inside a step.
+ * is damaged, the job is put off, so that it holds up only its key until a repair or an operator decides. A queue checks each repeated delivery in the same way.
+ * Use it inside a step.
  */
 final class DeletedJobs {
     private static final String DAMAGED = "its message is damaged";
@@ -42,29 +43,34 @@ final class DeletedJobs {
      * @return whether all picked jobs can be handed out. If not, pick again
      */
     boolean check(ClaimMachine machine, List<Job> picked, Set<Long> readable, Consumer<Gap> lose) {
+        // A queue may have no limit of deliveries, so a message that nobody can read would come forever.
+        boolean isQueue = machine.options().queue() != null;
         long firstOffset = picked.isEmpty() ? 0 : log.status().firstOffset();
-        var deleted = new ArrayList<Job>();
+        var doubtful = new ArrayList<Job>();
         for (Job job : picked) {
-            if (job.offset < firstOffset && !readable.contains(job.offset)) {
-                deleted.add(job);
+            if ((job.offset < firstOffset || (isQueue && job.deliveries > 0)) && !readable.contains(job.offset)) {
+                doubtful.add(job);
             }
         }
-        if (deleted.isEmpty()) {
+        if (doubtful.isEmpty()) {
             return true;
         }
-        deleted.sort(Comparator.comparingLong(job -> job.offset));
+        doubtful.sort(Comparator.comparingLong(job -> job.offset));
         List<Gap> gone;
         try {
-            gone = gone(deleted);
+            // Messages behind the readable end of the log may still come back.
+            gone = gone(doubtful).stream()
+                    .filter(gap -> gap.fromOffset() < firstOffset || gap.reason() != Gap.Reason.RECOVERY)
+                    .toList();
         } catch (KeptlogException e) {
             if (e.code() != ErrorCode.PARTITION_DAMAGED) {
                 throw e;
             }
-            putOffDamaged(machine, deleted, e);
+            putOffDamaged(machine, doubtful, e);
             return false;
         }
         if (gone.isEmpty()) {
-            deleted.forEach(job -> readable.add(job.offset));
+            doubtful.forEach(job -> readable.add(job.offset));
             return true;
         }
         loseAll(machine, gone, firstOffset, lose);

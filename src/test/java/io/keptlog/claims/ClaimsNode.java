@@ -49,10 +49,13 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.stream.LongStream;
 
 /**
@@ -75,6 +78,10 @@ final class ClaimsNode implements AutoCloseable, GroupActions {
     final List<Long> times = new ArrayList<>();
 
     final List<DeadLetter> deadLetters = new ArrayList<>();
+    /** Messages in the middle of the log that {@link #missing} cannot read, and those that it finds missing. */
+    final Set<Long> damaged = new HashSet<>();
+
+    final Map<Long, Gap.Reason> holes = new HashMap<>();
     InMemoryPartitionLog log;
     FileOffsetStore offsets;
     boolean deadLetterTopicFails;
@@ -299,6 +306,12 @@ final class ClaimsNode implements AutoCloseable, GroupActions {
     public List<Gap> missing(PartitionLog source, long[] jobs, Map<Long, DeadLetterCopy> ofJobs) {
         var gaps = new ArrayList<Gap>();
         for (long offset : jobs) {
+            if (damaged.contains(offset)) {
+                throw new KeptlogException(ErrorCode.PARTITION_DAMAGED, "A checksum is wrong.");
+            }
+            if (holes.containsKey(offset)) {
+                gaps.add(new Gap(offset, offset + 1, holes.get(offset)));
+            }
             try (Slice slice = source.read(offset, 1, 1, Durability.Visibility.TOPIC)) {
                 if (slice.gap() != null
                         && (!ofJobs.containsKey(offset) || ofJobs.get(offset).offset() < firstKeptCopy)) {

@@ -13,6 +13,7 @@ import io.keptlog.domain.claims.JobPage.Listed;
 import io.keptlog.domain.claims.JobState;
 import io.keptlog.domain.claims.Progress;
 import io.keptlog.domain.claims.QueueCounts;
+import io.keptlog.domain.message.Slice.Gap;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Random;
@@ -174,6 +175,34 @@ class QueueTest {
         node.passes(2_000);
         assertThat(node.counts().dead()).isZero();
         assertThat(node.progress().lost()).isZero();
+    }
+
+    @Test
+    void aMessageThatARepairHasRemovedIsLostInsteadOfComingForever() {
+        start(true);
+        node.produce("a", "b", "a");
+        assertThat(queue.receive(1, 0).offsets()).containsExactly(0);
+        node.holes.put(0L, Gap.Reason.RECOVERY);
+        assertThat(queue.receive(1, 0).offsets())
+                .as("it may only be unreadable for now")
+                .containsExactly(0);
+        node.holes.put(0L, Gap.Reason.DAMAGE);
+        assertThat(queue.receive(10, HOUR).offsets()).containsExactly(1, 2);
+        assertThat(node.progress().lost()).isEqualTo(1);
+    }
+
+    @Test
+    void aDamagedMessageSpoilsOnlyOneReceiveOfItsNeighbours() {
+        start(false);
+        node.produce("a", "b", "c");
+        node.damaged.add(1L);
+        queue.receive(10, 0);
+        assertThat(queue.receive(10, HOUR).offsets()).containsExactly(0, 2);
+        assertThat(node.progress().hindrance()).contains("offset 1");
+
+        node.damaged.clear();
+        node.passes(HOUR / 2);
+        assertThat(queue.receive(10, HOUR).offsets()).containsExactly(1);
     }
 
     @Test
