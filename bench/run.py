@@ -76,14 +76,14 @@ class Process:
         self.url = f"http://127.0.0.1:{self.port}"
 
     def await_port(self):
-        deadline = time.monotonic() + 90
+        deadline = time.monotonic() + 300
         while True:
             try:
                 socket.create_connection(("127.0.0.1", self.port), 1).close()
                 return
             except OSError:
                 if time.monotonic() > deadline or self.process.poll() is not None:
-                    raise SystemExit(f"{self.name} did not start: {self.log.name}")
+                    raise SystemExit(f"{self.name} did not start:\n{pathlib.Path(self.log.name).read_text()[-2000:]}")
                 time.sleep(0.02)
 
     def call(self, method, path, body=None, headers=None):
