@@ -64,8 +64,9 @@ class ClientMultiBatchTest extends ClientFixture {
         direct.admin().createTopic(stream, WIDE, PARTITIONS, Map.of("durability", "persisted"));
     }
 
+    /** Its next request always waits for the one in flight. */
     private Producer.Builder patient(KeptlogClient through) {
-        return through.newProducer().slowRequest(NEVER);
+        return through.newProducer().thresholds(new RequestDispatcher.Thresholds(1, NEVER));
     }
 
     private static Message text(int partition) {
@@ -131,6 +132,26 @@ class ClientMultiBatchTest extends ClientFixture {
             assertThat(event.text()).isEqualTo("m" + event.partition());
             assertThat(event.headers()).hasSize(event.partition() == 0 ? 0 : 1);
         });
+    }
+
+    @Test
+    void aFewMessagesDoNotWaitForEachOtherButFurtherOnesShareARequest() {
+        var release = new CountDownLatch(1);
+        Producer producer = client.newProducer()
+                .thresholds(new RequestDispatcher.Thresholds(3, NEVER))
+                .build();
+        List<CompletableFuture<Receipt>> results = new ArrayList<>();
+        for (int i = 0; i < 3; i++) {
+            proxy.next(ALONE, proxy.holdUntil(release, proxy::pass));
+            results.add(producer.send(stream, WIDE, text(i)));
+            until(() -> proxy.count(ALONE) == results.size());
+        }
+        IntStream.range(3, PARTITIONS).forEach(i -> results.add(producer.send(stream, WIDE, text(i))));
+        release.countDown();
+
+        assertEachIsStoredOnce(results);
+        assertThat(proxy.count(ALONE)).isEqualTo(3);
+        assertThat(proxy.count(COMBINED)).isOne();
     }
 
     @ParameterizedTest

@@ -14,8 +14,8 @@ import java.util.stream.Stream;
 
 /**
  * Sends messages to any topic. Thread-safe, and fastest when all threads share one.
- * <p>A lone message is sent at once. Messages that arrive while a request is in flight share the next one, whatever their partitions, and a full
- * request does not wait for the reply. The producer retries by itself, without duplicates, and keeps the order of each partition. Messages without a key are spread over the partitions.
+ * <p>A lone message is sent at once. Under load, messages that arrive while a request is in flight share the next one, whatever their
+ * partitions, and a full request does not wait for the reply. The producer retries by itself, without duplicates, and keeps the order of each partition. Messages without a key are spread over the partitions.
  * <p>Futures complete on the producer's threads, in the order of each partition. A callback must not wait for another receipt; use an
  * {@code Async} method of the future for slow work. Cancelling a future does not take its message back.
  */
@@ -48,7 +48,7 @@ public final class Producer implements AutoCloseable {
                 settings.batchBytes,
                 settings.requestsPerPartition,
                 settings.pipeliningPause,
-                settings.slowRequest);
+                settings.thresholds);
     }
 
     /**
@@ -188,7 +188,7 @@ public final class Producer implements AutoCloseable {
         private int batchBytes = 1 << 20;
         private int requestsPerPartition = 4;
         private Duration pipeliningPause = Duration.ofSeconds(30);
-        private Duration slowRequest = Duration.ofMillis(10);
+        private RequestDispatcher.Thresholds thresholds = RequestDispatcher.Thresholds.DEFAULT;
         private Duration maxBlock = Duration.ofSeconds(60);
         private Duration deliveryTimeout = Duration.ofMinutes(2);
         private Durability durability = Durability.REPLICATED;
@@ -222,9 +222,8 @@ public final class Producer implements AutoCloseable {
             return this;
         }
 
-        /** How long a request may take before the next one stops waiting for it. */
-        Builder slowRequest(Duration time) {
-            slowRequest = time;
+        Builder thresholds(RequestDispatcher.Thresholds when) {
+            thresholds = when;
             return this;
         }
 

@@ -11,7 +11,6 @@ import java.util.concurrent.Semaphore;
  * @param buffer has one permit for each free byte
  * @param headers of every request
  * @param pipeliningPause how long a partition has only one request in flight after a failure
- * @param slowRequest how long a request may take before others stop waiting for it
  */
 record ProducerContext(
         ClientContext client,
@@ -21,4 +20,4 @@ record ProducerContext(
         int batchBytes,
         int requestsPerPartition,
         Duration pipeliningPause,
-        Duration slowRequest) {}
+        RequestDispatcher.Thresholds thresholds) {}

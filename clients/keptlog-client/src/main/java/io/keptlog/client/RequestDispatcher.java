@@ -2,6 +2,8 @@
 package io.keptlog.client;
 
 import io.keptlog.client.InFlightBatch.Attempt;
+import java.lang.System.Logger.Level;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
@@ -14,8 +16,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Decides when one topic's requests are sent, and which partitions' batches share a request. Each request has a thread and a connection.
  *
- * <p>Normally one request is in flight, and the next one carries all partitions that became ready meanwhile. Another request starts without waiting
- * if it is full, or if those in flight are slow. So the number of requests depends on the load and the latency, not on the number of partitions.
+ * <p>Under load, one request is in flight, and the next one carries all partitions that became ready meanwhile. A request starts without waiting if
+ * only a few messages are in flight, if it is full, or if those in flight are slow. So the number of requests depends on the load and the latency,
+ * not on the number of partitions.
  *
  * <p>Thread-safe. It never calls a {@link PartitionSender} while it holds its own lock.
  */
@@ -23,12 +26,7 @@ final class RequestDispatcher {
     /** How many requests may be in flight when they are full. Slow ones do not count. */
     private static final int FULL_REQUESTS_MAX = 8;
 
-    /**
-     * A request is slow after this time, multiplied by the number of requests that wait for their first result. The factor keeps a server that hangs
-     * from getting a request for each partition.
-     */
-    private final long slowNanos;
-
+    private final Thresholds thresholds;
     private final SenderThreads threads;
     private final ProduceRequests requests;
     private final Set<PartitionSender> ready = new LinkedHashSet<>();
@@ -43,12 +41,35 @@ final class RequestDispatcher {
 
     private boolean timerIsSet;
 
+    private boolean threadFailureWasLogged;
+
+    /**
+     * When a request does not wait for those in flight.
+     *
+     * @param fewMessages with fewer in flight, waiting would save little work and double the latency
+     * @param slow a request is slow after this time, multiplied by the number of requests that wait for their first result. The factor keeps a
+     *     server that hangs from getting a request for each partition
+     */
+    record Thresholds(int fewMessages, Duration slow) {
+        static final Thresholds DEFAULT = new Thresholds(8, Duration.ofMillis(10));
+    }
+
     private static final class InFlightRequest {
+        final Thread thread = Thread.currentThread();
         final long sentNanos = System.nanoTime();
+        final int messages;
+
+        InFlightRequest(List<Attempt> attempts) {
+            int sum = 0;
+            for (Attempt attempt : attempts) {
+                sum += attempt.batch().messages.size();
+            }
+            messages = sum;
+        }
     }
 
     RequestDispatcher(ProducerContext producer, ProduceRequests requests) {
-        this.slowNanos = producer.slowRequest().toNanos();
+        this.thresholds = producer.thresholds();
         this.threads = producer.threads();
         this.requests = requests;
     }
@@ -59,10 +80,24 @@ final class RequestDispatcher {
 
     /** Has the partition polled for one of the next requests. */
     void ready(PartitionSender partition, boolean isFull) {
-        startIf(() -> {
+        synchronized (this) {
             ready.add(partition);
             hasFullBatch |= isFull;
-        });
+            if (isCompletingARequest() || !beginGathering()) {
+                return;
+            }
+        }
+        start();
+    }
+
+    /** Such a thread is about to gather the next request itself, which saves waking another. */
+    private boolean isCompletingARequest() {
+        for (InFlightRequest request : inFlight) {
+            if (request.thread.equals(Thread.currentThread())) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /** Makes a change under the lock, and starts a thread if a request may begin afterwards. */
@@ -77,17 +112,20 @@ final class RequestDispatcher {
     }
 
     private void start() {
-        boolean started = false;
         try {
             threads.execute(this::run);
-            started = true;
-        } finally {
-            if (!started) {
-                synchronized (this) {
-                    gathering = false;
-                    setTimer();
-                }
-            }
+        } catch (RuntimeException | Error noThread) {
+            startLater(noThread);
+        }
+    }
+
+    /** The caller may hold attempts that only it can complete, so the failure must not reach it. */
+    private synchronized void startLater(Throwable why) {
+        gathering = false;
+        setTimer();
+        if (!threadFailureWasLogged) {
+            threadFailureWasLogged = true;
+            ClientContext.LOG.log(Level.WARNING, "The producer cannot start a thread, and keeps trying.", why);
         }
     }
 
@@ -96,28 +134,29 @@ final class RequestDispatcher {
         if (gathering || (ready.isEmpty() && overflow == null)) {
             return false;
         }
-        int limit = hasFullBatch || overflow != null ? FULL_REQUESTS_MAX : 1;
-        gathering = inFlight.size() < limit || !requests.canCombine() || recentRequests() < limit;
+        gathering = !requests.canCombine() || hasRoom();
         if (!gathering) {
             setTimer();
         }
         return gathering;
     }
 
-    private int recentRequests() {
-        long slowBeforeNanos = System.nanoTime() - slowNanos * inFlight.size();
+    private boolean hasRoom() {
+        long slowBeforeNanos = System.nanoTime() - thresholds.slow.toNanos() * inFlight.size();
         int recent = 0;
+        int messages = 0;
         for (InFlightRequest request : inFlight) {
             recent += request.sentNanos - slowBeforeNanos > 0 ? 1 : 0;
+            messages += request.messages;
         }
-        return recent;
+        return messages < thresholds.fewMessages || recent < (hasFullBatch || overflow != null ? FULL_REQUESTS_MAX : 1);
     }
 
     /** Nothing else would notice that a request has become slow. */
     private void setTimer() {
         if (!timerIsSet) {
             timerIsSet = true;
-            CompletableFuture.delayedExecutor(slowNanos, TimeUnit.NANOSECONDS, Runnable::run)
+            CompletableFuture.delayedExecutor(thresholds.slow.toNanos(), TimeUnit.NANOSECONDS, Runnable::run)
                     .execute(() -> startIf(() -> timerIsSet = false));
         }
     }
@@ -125,7 +164,7 @@ final class RequestDispatcher {
     private void run() {
         while (true) {
             List<Attempt> attempts = gather();
-            var request = new InFlightRequest();
+            var request = new InFlightRequest(attempts);
             startIf(() -> {
                 gathering = false;
                 if (!attempts.isEmpty()) {
