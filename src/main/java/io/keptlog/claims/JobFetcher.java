@@ -41,7 +41,7 @@ final class JobFetcher {
     private final PartitionLog log;
     private final int groupId;
     private final Supplier<GroupActions> actions;
-    private final DeletedJobs deleted;
+    private final PayloadCheck payloads;
     /** Why the last read has failed, if damage was the cause. */
     private @Nullable String damage;
 
@@ -49,7 +49,7 @@ final class JobFetcher {
 
     JobFetcher(PartitionLog log, int groupId, Supplier<GroupActions> actions) {
         this.actions = actions;
-        this.deleted = new DeletedJobs(log, actions);
+        this.payloads = new PayloadCheck(log, actions);
         this.log = log;
         this.groupId = groupId;
     }
@@ -108,7 +108,7 @@ final class JobFetcher {
     private Window.@Nullable Pick pickReadable(
             ClaimMachine machine, Window.PickRequest wanted, Set<Long> readable, Deadline turn) {
         Window.Pick pick = machine.pick(wanted);
-        while (!deleted.check(machine, pick.jobs(), readable, gap -> logLoss(machine.intake.gone(gap), gap))) {
+        while (!payloads.check(machine, pick.jobs(), readable, gap -> logLoss(machine.intake.gone(gap), gap))) {
             if (turn.passed()) {
                 return null;
             }
@@ -130,11 +130,11 @@ final class JobFetcher {
                         || !Job.isMark(first.mark)
                         || first.offset < log.status().firstOffset()
                 ? null
-                : deleted.damageIn(window.all(JobCategory.ALL, first.offset)
+                : payloads.damageIn(window.all(JobCategory.ALL, first.offset)
                         .limit(ClaimCall.MESSAGES_MAX)
                         .filter(job -> job.mark == first.mark)
                         .toList());
-        return givenBack != null ? "The next jobs cannot be read. " + givenBack : deleted.hindrance(window);
+        return givenBack != null ? "The next jobs cannot be read. " + givenBack : payloads.hindrance(window);
     }
 
     private void logLoss(long lost, Slice.Gap gap) {

@@ -17,11 +17,11 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes sure that no job is handed out without its message once its segment is deleted. It was usually carried. If it is gone, the job counts as lost. If it
- * is damaged, the job is put off, so that it holds up only its key until a repair or an operator decides. A queue checks each repeated delivery in the same way.
- * Use it inside a step.
+ * Checks that a job's message can still be read before the job is handed out. This is needed after retention has deleted the message's segment, when it should
+ * be in the partition's carry log, and for each repeated delivery of a queue. If the message is gone, the job counts as lost. If the message is damaged, the job
+ * is postponed, and holds up only its key until a repair or an operator's decision. Use it inside a step.
  */
-final class DeletedJobs {
+final class PayloadCheck {
     private static final String DAMAGED = "its message is damaged";
     private static final long DAMAGED_PAUSE_MILLIS = 60_000;
     /** Where one job is lost, so many of the oldest are checked with it. */
@@ -32,7 +32,7 @@ final class DeletedJobs {
     private long damagedOffset = Job.NONE;
     private String damage = "";
 
-    DeletedJobs(PartitionLog log, Supplier<GroupActions> actions) {
+    PayloadCheck(PartitionLog log, Supplier<GroupActions> actions) {
         this.log = log;
         this.actions = actions;
     }
