@@ -3,7 +3,7 @@ package io.keptlog.archive;
 
 import io.keptlog.storage.Archive;
 
-/** An archive with threads of its own, which the server starts and stops. */
+/** The life cycle of background archiving, which the server starts and stops. {@link Archiver} implements it for one node, and {@link BrokerArchive} for a broker. */
 public interface RunningArchive extends Archive, AutoCloseable {
     void start();
 

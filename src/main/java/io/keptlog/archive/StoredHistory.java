@@ -15,7 +15,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/** Reads the oldest commit from the archive's store. One search runs at a time, on a thread of its own, and its result serves all who ask. */
+/** Finds the oldest moment that can still be restored, for {@code GET /archive}. Requests share one background read of the store, whose result is cached. */
 public final class StoredHistory implements ArchiveHistory {
     private static final Duration FOUND_COUNTS = Duration.ofMinutes(1);
     private static final Duration FAILURE_COUNTS = Duration.ofSeconds(5);

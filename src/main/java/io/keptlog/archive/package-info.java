@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * The second place of a server or a cluster. {@link io.keptlog.archive.Archiver} runs in the server, or in the one broker that
+ * Continuous backup of a server or a cluster to an S3 bucket or a directory, and its restore.
+ * {@link io.keptlog.archive.Archiver} runs in the server, or in the one broker that
  * {@link io.keptlog.archive.BrokerArchive} chooses; the commands use {@code restore} and
  * {@link io.keptlog.archive.ArchiveCheck}. docs/reference/archive.md says what it promises.
  */

@@ -16,6 +16,9 @@ import java.util.List;
  * type. Numbers are varints and texts have their length before them, as in Protocol Buffers. Offsets are the number of ranges, then for each range its
  * distance from the previous end and its length. An empty body has no changes.
  *
+ * <p>"Alone" says that a job must have its claim to itself, and a "mark" is the part of a claim's token that the job remembers. A "read" record has what was
+ * fetched from the log about some jobs, and an "unread" record says from which offset on that must be fetched again.
+ *
  * <pre>
  * 1 finished    offsets
  * 2 transition  offsets, phase (0 waiting, 1 running, 2 dead), deliveries, alone, mark (4 bytes), delay, reason

@@ -11,9 +11,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * The dependencies and settings that all groups of a server share.
  *
- * @param actions asked for at each use, because the services behind it are built after the stores
+ * @param actions what a group needs from the services, such as sending a dead letter. A supplier, because the services are built after the stores
  * @param random for the calling thread
- * @param bootId differs after each start of the machine; empty if it is unknown. Null in a cluster, where no claim is answered before the ack quorum has it
+ * @param bootId changes with each start of the machine, which tells {@link CrashGuard} of a power failure; empty if it is unknown. Null in a cluster, which needs no
+ *     guard because each claim is stored on the bookies before it is answered
  * @param memoryBytes heap for the jobs and claims of all groups
  * @param writeTimeout for writes that no request waits for
  */

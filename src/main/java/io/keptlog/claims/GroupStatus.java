@@ -9,9 +9,9 @@ package io.keptlog.claims;
  * @param hasDeadLetters whether dead letters are still in the partition
  * @param hasCopies whether any job was ever moved to the dead letter topic
  * @param mustPause whether the group has reached its {@code pause_after}
- * @param large whether the group must stay loaded when it is idle: the store keeps its records in memory anyway, and the budget must count them
+ * @param large whether the group has so many jobs that it stays loaded when it is idle. Its claim log keeps their records in memory anyway, and the budget must count them
  * @param canEvict whether evicting jobs would free memory
- * @param fullOfMoved whether the group is at its limit of jobs, and most of them are moved dead letters
+ * @param fullOfMoved whether the group is at its limit of jobs, and most of them are dead letters in the dead letter topic, which it remembers so that an operator can retry them
  */
 record GroupStatus(
         long nextExpiryMillis,

@@ -16,6 +16,7 @@ import java.util.Map;
 /**
  * Packs jobs into bytes, about 15 each. The same array is a page in memory and the body of a record of a snapshot, so the heap has it once. It begins with
  * the bytes 0 and 8, which no other body does. Numbers are varints; differences are zigzag-coded, and count from the last job that had the field.
+ * {@link Job} explains each field; "unread" is the opposite of its {@code read}.
  *
  * <pre>
  * flags      phase in the lowest three bits, then a bit for each line below that is present, then "alone" and "unread"

@@ -12,8 +12,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The rules by which messages of the log become jobs: when they are due, how many a group may hold, which ones it evicts, and how messages count that were
- * deleted too early. It does no I/O; {@link JobFetcher} reads for it. Part of {@link ClaimMachine}. Not thread-safe.
+ * The rules by which messages of the log become jobs: when they are due, how many a group may hold, and which of them count as lost when their messages
+ * are deleted. An evicted job is only dropped from memory, and read again later; {@link JobLimiter} decides when that happens. This class does no I/O;
+ * {@link JobFetcher} reads for it. Part of {@link ClaimMachine}. Not thread-safe.
  */
 final class JobIntake {
     /** Unfinished jobs that a group keeps in one partition. At this limit, new messages wait and the others go on. */

@@ -4,7 +4,10 @@ package io.keptlog.claims;
 import io.keptlog.domain.claims.JobState;
 import org.jspecify.annotations.Nullable;
 
-/** Maps jobs to the {@link JobState}s that users see. A new state is added there and here; it needs a new {@link Phase} only if no field of a job tells it. */
+/**
+ * Derives the {@link JobState} that users see from a job's stored {@link Phase} and its other fields. To add a state, add a constant to {@code JobState}, and
+ * say in this class which jobs have it. Add a {@code Phase} as well only if the state cannot be derived from the fields that a job already has.
+ */
 final class JobStates {
     private JobStates() {}
 

@@ -19,7 +19,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The unfinished jobs of one group in one partition, in the order of their keys; it picks the next ones to hand out. A message before {@link #endOffset} that has
+ * The unfinished jobs of one group in one partition, by offset. It picks the next ones to hand out, first in first out for each key.
+ * A message before {@link #endOffset} that has
  * no job here is finished. The jobs of a key form a linked list, their <em>chain</em>, in the order in which they became due. Only the first of a chain is ready.
  * Not thread-safe.
  */

@@ -6,6 +6,9 @@
  * {@link io.keptlog.claims.ClaimState} applies at once and again in a replay. Its {@link io.keptlog.claims.Window} has every unfinished job, whatever it waits for,
  * in the packed pages of {@link io.keptlog.claims.JobPages}. {@link io.keptlog.claims.PartitionClaims} reads the log for the machine and
  * stores its changes in a {@link io.keptlog.storage.ClaimLog}.
+ *
+ * <p>Nothing here knows HTTP. Calls arrive from {@code http.groups} through {@code service.groups}, and every reply header is an entry of
+ * {@code http.headers.ReplyHeader}. For a new job state, begin at {@link io.keptlog.claims.JobStates}.
  */
 @NullMarked
 package io.keptlog.claims;

@@ -19,8 +19,8 @@ import java.util.Set;
  * The archive's retention: deletes the commits that are older than {@code keptlog.archive.keep}, and the objects that only they need. The newest state is
  * never deleted, however old it is. Commits go first, oldest first, and then objects, so a crash leaves only garbage, which the next run finds.
  *
- * <p>A clock that jumps ahead makes every commit look old, and cannot be told from a server that was stopped for that long. So the longest recent pause
- * between commits does not count towards their age. When that pause is no longer recent, all commits before it are old by any clock.
+ * <p>A clock that jumps ahead makes every commit look old, and cannot be told from a server that was stopped for that long. So the longest pause
+ * between commits does not count towards their age. That pause is forgotten once the commits before it have expired even without it.
  */
 public final class Cleaner {
     private static final Duration GRACE_MIN = Duration.ofHours(1);

@@ -18,7 +18,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Compaction: uploads each partition's frames from old mixed objects again as packs, reading them from the source. Otherwise a mixed object could never
+ * Merges small objects, as Litestream's compaction does: uploads each partition's frames from old mixed objects again as packs, reading them from the source. Otherwise a mixed object could never
  * expire while one partition needs it. It replaces damaged objects in the same way. The old objects stay in the manifest until the new ones are there. For
  * one thread.
  */

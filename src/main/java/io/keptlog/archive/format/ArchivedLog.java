@@ -22,7 +22,8 @@ import org.jspecify.annotations.Nullable;
  * One partition in a {@link Manifest}. Its frames are in its packs, which are objects of this partition alone, and in mixed objects that it shares with
  * others.
  *
- * @param copy a random number that changes when the partition is uploaded again, because a repair has put other bytes in the same places
+ * @param incarnation changes when the partition is purged or created again
+ * @param copy the generation of the upload: a random number that changes when the partition is uploaded again, because a repair has put other bytes in the same places
  * @param deletedOnRequest whether somebody, and not retention, deleted the messages before the first offset
  * @param end the point after the last frame
  * @param lastFramePosition in the last segment

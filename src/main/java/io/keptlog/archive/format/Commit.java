@@ -22,8 +22,9 @@ import tools.jackson.databind.PropertyNamingStrategies;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * The object {@code commits/{number}}: a {@link ChecksummedFile} block with the magic "KLAC", seeded with the number, whose content is this
- * record as JSON in one zstd frame.
+ * One restore point of the archive: who wrote it and when, and how the {@link Manifest} has changed since the previous one. It is stored as the object
+ * {@code commits/{number}}, a {@link ChecksummedFile} block with the magic "KLAC" whose checksum is seeded with that number. The content is this record as
+ * JSON in one zstd frame.
  */
 public record Commit(Header header, ManifestChange change) {
     public static final String PREFIX = "commits/";

@@ -5,7 +5,7 @@ import io.keptlog.archive.store.ObjectStore;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
-/** Tells an object that cannot be read, which is damage, from a store that cannot be read, which is an outage. */
+/** Reads an object, and classifies a failure: it is damage if only this object cannot be read, and an outage if the whole store cannot. */
 final class StoredObjects {
     private StoredObjects() {}
 

@@ -11,7 +11,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** Finds out whether a server is about to start on a directory that should be restored first. Changes nothing. */
+/** The checks behind {@code keptlog.archive.on-empty}: a data directory that is new while the archive has commits points to a lost disk. Changes nothing. */
 public final class NewDirectory {
     private NewDirectory() {}
 

@@ -21,7 +21,7 @@ import software.amazon.awssdk.http.SdkHttpService;
 import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
 import software.amazon.awssdk.utils.AttributeMap;
 
-/** The connections to a bucket, and to the service that turns a role into credentials. Public because the SDK creates it by its name. */
+/** Creates the AWS SDK's HTTP clients for S3 and STS, with our timeouts and proxies. Public because the SDK creates it by its name. */
 public final class S3Connections implements SdkHttpService {
     static final Duration ANSWER_TIMEOUT = Duration.ofSeconds(30);
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(5);
