@@ -14,6 +14,7 @@ import io.keptlog.system.harness.RawSocket;
 import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
+import io.keptlog.system.harness.SqsClient;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -165,6 +166,14 @@ class ProxyIT {
         } finally {
             other.stop(0);
         }
+    }
+
+    @Test
+    void anSqsRequestKeepsItsSignature() {
+        SqsClient sqs = SqsClient.of(nginx.url(), client, client.newStream());
+        sqs.create("jobs", "").expect(200).has("/QueueUrl", sqs.url("jobs"));
+        sqs.on("jobs", "SendMessage", "'MessageBody': 'signed'").expect(200);
+        sqs.on("jobs", "ReceiveMessage", "'WaitTimeSeconds': 20").expect(200).has("/Messages/0/Body", "signed");
     }
 
     @Test
