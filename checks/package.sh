@@ -83,7 +83,7 @@ case $kind in
         printf '[Service]\nEnvironment=%s SERVER_PORT=%s\n' "${settings[*]}" "$port" > "$unit/check.conf"
         # After a crash, systemd must start it again by itself.
         start() { [ -e /usr/bin/keptlog ] || dpkg --install "$package"; }
-        runs() { ! systemctl is-failed --quiet keptlog; }
+        runs() { systemctl is-enabled --quiet keptlog; }
         crash() { systemctl kill --signal KILL keptlog; }
         remove() { journalctl --no-pager --unit keptlog; rm -r "$unit"; dpkg --purge keptlog; }
         ;;
@@ -92,7 +92,15 @@ case $kind in
         exit 2
         ;;
 esac
-trap 'remove || true; rm -rf "$work"' EXIT
+
+# Shows the server's log only after a failure.
+finish() {
+    local status=$?
+    remove > "$work/removed" 2>&1 || true
+    [ "$status" = 0 ] || cat "$work/removed"
+    rm -rf "$work"
+}
+trap finish EXIT
 
 await_ready() {
     local deadline=$((SECONDS + 300))
