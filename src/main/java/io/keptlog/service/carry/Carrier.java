@@ -38,6 +38,9 @@ public final class Carrier implements WaitingJobs {
     /** One call reads no longer, so that other topics get their turn, and segments go before the next ones are copied. */
     private static final int READING_MAX_MILLIS = 2_000;
 
+    /** Their directories are in memory at once. */
+    private static final int CHECKED_BATCHES = 64;
+
     private final Catalog catalog;
     private final OpenLogs openLogs;
     private final Needs needs;
@@ -155,6 +158,9 @@ public final class Carrier implements WaitingJobs {
             CarryLog carry = openLogs.carryLog(catalog, log.spec());
             var writer = new CarryWriter(carry, this::createLog, topic.options(), pool, reached);
             long scanned = Math.min(end, scannedEnd());
+            if (carry != null && carry.has(reached)) {
+                scanned = Math.min(scanned, Math.max(carry.endOfBatches(reached, CHECKED_BATCHES), reached + 1));
+            }
             Needs.Page page = needs.page(topic, log.spec(), reached, reached < scanned ? scanned : end, dueAfterMillis);
             // A group was reset a moment ago, and holds the rest.
             long pageEnd = Math.min(page.endOffset(), page.unseenOffset());

@@ -182,7 +182,10 @@ public final class PartitionLags {
                 if (group != null && group.claimed()) {
                     requireTime(deadline);
                     claims = router.call(log.spec(), group.id(), new ClaimCall.Inspect(), deadline);
-                } else if (group != null && thorough && storedOffset == null && next < status.visibleEnd()) {
+                } else if (group != null
+                        && thorough
+                        && storedOffset == null
+                        && (next < status.visibleEnd() || catalog.state().findCarryLog(log.spec()) != null)) {
                     claims = beforeFirstClaim(group);
                 }
                 if (claims != null) {

@@ -66,6 +66,9 @@ public final class RetentionService implements AutoCloseable {
     /** A topic above its limit may be refused writes, which must end soon after its holder has gone on. */
     private static final Duration ABOVE_LIMIT_PAUSE = Duration.ofSeconds(2);
 
+    /** After a turn that has deleted nothing, as while the archive is away. */
+    private static final Duration STALLED_PAUSE = Duration.ofMillis(300);
+
     private static final Duration REQUEST_MAX = Duration.ofSeconds(60);
     /** A topic does not wait for the next round once it has grown by one part in so many of its limit. */
     private static final int GROWTH_PARTS = 8;
@@ -146,8 +149,11 @@ public final class RetentionService implements AutoCloseable {
     }
 
     public void round() {
-        List<TopicEntry> limited = topicsWithRetention().toList();
-        limited.forEach(this::applyLimits);
+        topicsWithRetention().toList().forEach(this::applyLimits);
+        forgetTopicsWithoutLimits();
+    }
+
+    private void forgetTopicsWithoutLimits() {
         outcomes.keySet().removeIf(key -> {
             TopicEntry topic = catalog.state().findTopic(key.streamId, key.topicId);
             return topic == null || !topic.options().hasRetention();
@@ -162,6 +168,7 @@ public final class RetentionService implements AutoCloseable {
 
     /** Between the rounds, sees to the topics that grow fast, that are above their size limit, or whose last turn was too short. */
     public void watch() {
+        forgetTopicsWithoutLimits();
         for (TopicEntry topic : topicsWithRetention().toList()) {
             Outcome last = outcomes.get(new TopicKey(topic.streamId(), topic.id()));
             if ((last != null && last.again != null && last.again.passed()) || hasGrown(topic, last)) {
@@ -324,9 +331,10 @@ public final class RetentionService implements AutoCloseable {
         long end = lastSegmentEnd(log, Math.min(endOffset, archive.deletableEnd(log.spec())));
         if (end > 0) {
             Cleared cleared = jobs.carry(log, end, true);
-            outcome.ownedBytes -= delete(log, cleared, Gap.Reason.RETENTION, plan.cause());
+            long bytes = delete(log, cleared, Gap.Reason.RETENTION, plan.cause());
+            outcome.ownedBytes -= bytes;
             if (cleared.moreSoon()) {
-                outcome.again = Deadline.inMillis(0);
+                outcome.again = Deadline.in(bytes > 0 ? Duration.ZERO : STALLED_PAUSE);
             }
         }
     }

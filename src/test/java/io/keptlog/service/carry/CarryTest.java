@@ -8,6 +8,7 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.claims.ClaimCall.Decide.Action;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
@@ -400,8 +401,13 @@ class CarryTest {
         limitedBySize();
         IntStream.range(0, 40).forEach(i -> deadLetter("k" + i));
         traffic();
-        assertThat(new SpaceGate(node.retention, () -> true, ArchiveService.NONE).problemOf(node.topic()))
+        var gate = new SpaceGate(node.retention, () -> true, ArchiveService.NONE);
+        assertThat(gate.problemOf(node.topic()))
                 .contains("takes no writes", "Group 'billing'", "offset 0 of partition 0", "Retry");
+
+        node.store.catalog.change(state -> new CatalogChange.TopicUpdated(0, 0, "jobs", TopicOptions.DEFAULT));
+        node.retention.watch();
+        assertThat(gate.problemOf(node.topic())).isNull();
     }
 
     @Test
