@@ -157,15 +157,22 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }} is at a limit, or cannot move its dead letters"
+          summary: "{{ $labels.job }}: group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }} is at a limit, is stopped by damage, or cannot move its dead letters"
           description: "The hindrance in GET of the group says which, and which group has the most memory. Retry or skip that group's jobs, or give the server a larger heap (docs/reference/claims.md, Limits)."
       - alert: KeptlogConsumerHoldsBackRetention
-        expr: max by (job, stream, topic, group, consumer) (keptlog_consumer_holds_back_retention) == 1
+        expr: max by (job, stream, topic, group, consumer) (keptlog_consumer_held_offset) >= 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: {{ $labels.group }}{{ $labels.consumer }} on {{ $labels.stream }}/{{ $labels.topic }} keeps messages that are due for deletion"
-          description: "The topic grows past its limits until it has read them. If it will not come back, delete the group, or the consumer's stored offsets."
+          summary: "{{ $labels.job }}: {{ $labels.group }}{{ $labels.consumer }} on {{ $labels.stream }}/{{ $labels.topic }} keeps messages that are due for deletion, from offset {{ $value | printf \"%.0f\" }} on"
+          description: "The topic grows past its limits, and takes no writes if the disk gets short. keptlog explain names the partition. Start or add workers, resume the group, or retry the job that blocks it; none of that loses a message."
+      - alert: KeptlogDiskHeldByConsumer
+        expr: keptlog_consumer_held_offset >= 0 and on (job, instance) (keptlog_disk_free_bytes / keptlog_disk_size_bytes < 0.1)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: the disk is short, and {{ $labels.group }}{{ $labels.consumer }} keeps {{ $labels.stream }}/{{ $labels.topic }} past its limits, from offset {{ $value | printf \"%.0f\" }} on"
+          description: "A topic above its max_topic_size takes no writes now. keptlog explain names the partition. Start or add workers, resume the group, retry its waiting jobs, or enlarge the disk; none of that loses a message."
 
   # For clusters. Every broker reports every bookie, so these rules take one value per bookie with max or min, and add up only what each broker counts for itself.
   # Scrape all brokers of a cluster, and no other servers, in one job.

@@ -174,13 +174,24 @@ tests:
   - name: KeptlogConsumerHoldsBackRetention
     interval: 1m
     input_series:
-      - {series: 'keptlog_consumer_holds_back_retention{job="keptlog", instance="broker-1", stream="shop", topic="orders", consumer="audit"}', values: '0x20 1x40'}
-      - {series: 'keptlog_consumer_holds_back_retention{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing"}', values: '0x60'}
+      - {series: 'keptlog_consumer_held_offset{job="keptlog", instance="broker-1", stream="shop", topic="orders", consumer="audit"}', values: '-1x20 0x40'}
+      - {series: 'keptlog_consumer_held_offset{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing"}', values: '-1x60'}
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
       - expr: count by (alertname, consumer) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples: [{labels: '{alertname="KeptlogConsumerHoldsBackRetention", consumer="audit"}', value: 1}]
+  - name: KeptlogDiskHeldByConsumer
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_consumer_held_offset{job="keptlog", instance="node", stream="shop", topic="orders", group="billing"}', values: '-1x45 1234567x15'}
+      - {series: 'keptlog_disk_free_bytes{job="keptlog", instance="node"}', values: '50x45 5x15'}
+      - {series: 'keptlog_disk_size_bytes{job="keptlog", instance="node"}', values: '100x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogDiskHeldByConsumer", group="billing"}', value: 1}]
   - name: KeptlogAtRiskForLong
     interval: 1m
     input_series:

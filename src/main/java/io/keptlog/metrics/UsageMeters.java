@@ -89,7 +89,7 @@ public final class UsageMeters {
                 gauge(
                         "keptlog.topic.size",
                         "bytes",
-                        "Stored bytes of a topic, without copies",
+                        "Stored bytes of a topic and of the jobs that were carried out of it, without copies",
                         tags,
                         value,
                         Usage.Topic::sizeBytes),
@@ -125,7 +125,14 @@ public final class UsageMeters {
                         "1 while messages that are due for deletion are kept for a consumer or group",
                         tags,
                         value,
-                        one -> one.lag().holdsBackRetention() ? 1 : 0));
+                        one -> one.lag().holdsBackRetention() ? 1 : 0),
+                gauge(
+                        "keptlog.consumer.held.offset",
+                        null,
+                        "The first offset that is kept for a consumer or group beyond the topic's limits, or -1",
+                        tags,
+                        value,
+                        one -> one.lag().heldOffset()));
     }
 
     private List<Meter> ofGroup(Tags tags, AtomicReference<Usage.Consumer> value) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // One consumer group: its figures, its jobs and workers, what holds it up and its options. The page refreshes itself.
 import * as format from '../format.js';
-import {get, path, post, put} from '../api.js';
+import {call, get, path, put} from '../api.js';
 import {fill, h, refill, update} from '../dom.js';
 import {valueText} from '../event.js';
 import {optionsCard} from '../group-options.js';
@@ -14,6 +14,11 @@ import {attempt, button, card, choice, dialog, errorBox, field, form, heading, i
 import {workersCard} from '../workers.js';
 
 const REFRESH_EVERY_MILLIS = 2_000;
+const SCHEDULED = {
+  drop: {title: 'Skip them', text: 'Those that were sent before that point never run.'},
+  keep: {title: 'Keep them', text: 'They still run at their time.'},
+};
+
 const RESETS = {
   first: {title: 'The oldest message', text: 'The workers get every message again.'},
   time: {title: 'A time', text: 'The workers get every message since then, and none from before.'},
@@ -66,7 +71,7 @@ function problems(group) {
   return [
     group.pause_reason,
     group.lost > 0 && `Deleted or damaged before the group had finished: ${format.plural(group.lost, 'message')}.`,
-    group.holds_back_retention && 'Messages that are due for deletion are kept for this group.',
+    ...group.partitions.map((p) => p.retention_hold),
     ...group.partitions.map((p) => p.hindrance && `Partition ${p.partition_id}: ${p.hindrance}`),
   ].filter(Boolean);
 }
@@ -92,21 +97,24 @@ function pauseButton({paused}, at, again) {
 function reset(group, at, again) {
   const time = field('Time (UTC)', input('time', {placeholder: '2026-12-31 10:00 or 15m ago'}));
   const to = choice('Continue from', 'from', RESETS, 'first');
+  const keep = choice('Events that are scheduled for later', 'scheduled', SCHEDULED, group.options.keep_scheduled?.value === 'true' ? 'keep' : 'drop');
   time.hidden = true;
   to.addEventListener('change', ({target}) => {
     time.hidden = target.value !== 'time';
   });
   dialog('Reset the group', (close) =>
     form(
-      [h('p', {}, 'This moves the group in every partition and ends its open claims. It cannot be undone.'), to, time, field(['Type ', h('strong', {class: 'verbatim'}, group.name), ' to confirm'], input('confirm', {required: true}))],
+      [h('p', {}, 'This moves the group in every partition and ends its open claims. It cannot be undone.'), to, time, keep, field(['Type ', h('strong', {class: 'verbatim'}, group.name), ' to confirm'], input('confirm', {required: true}))],
       'Reset',
       async (values) => {
         if (values.confirm !== group.name) {
           throw new Error('The name doesn’t match.');
         }
-        await post(`${at}/reset`, {to: values.from === 'time' ? rfc3339(values.time.trim()) : values.from});
+        const body = {to: values.from === 'time' ? rfc3339(values.time.trim()) : values.from, keep_scheduled: values.scheduled === 'keep'};
+        const {headers} = await call('POST', `${at}/reset`, {body});
+        const dropped = /scheduled_dropped; reason="([^"]*)"/.exec(headers.get('Keptlog-Warning') ?? '');
         close();
-        notice('The group was reset.');
+        notice(dropped ? `The group was reset. ${dropped[1]}` : 'The group was reset.', dropped ? 'bad' : 'good');
         again();
       },
       {kind: 'danger', extra: [button('Cancel', close)], label: 'Reset the group'},

@@ -102,7 +102,8 @@ public final class UsageSurvey {
                 List<PartitionEntry> here = topic.partitions().stream()
                         .filter(p -> own.containsKey(p.incarnation()))
                         .toList();
-                if (!here.isEmpty()) {
+                if (!here.isEmpty()
+                        || topic.carrySpecs().stream().anyMatch(carryLog -> own.containsKey(carryLog.incarnation()))) {
                     shares.add(new Share(stream.name(), topic, here));
                     topic.partitions().stream()
                             .filter(p -> !own.containsKey(p.incarnation()))
@@ -142,6 +143,10 @@ public final class UsageSurvey {
                 appended += Math.max(0, status.endOffset() - before);
                 ends.put(partition.incarnation(), status.endOffset());
             }
+        }
+        for (PartitionSpec carryLog : share.topic.carrySpecs()) {
+            LogStatus status = own.get(carryLog.incarnation());
+            sizeBytes += status == null ? 0 : status.sizeBytes();
         }
         return new Usage.Topic(share.stream, share.topic.name(), sizeBytes, messages, appended);
     }
