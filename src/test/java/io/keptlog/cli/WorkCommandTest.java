@@ -402,6 +402,7 @@ class WorkCommandTest {
         CommandRun run = work("plain", "-- true");
         assertThat(run.exitCode()).as(run.err()).isZero();
         assertThat(run.err()).contains("1 done");
+        assertThat(work(delayed.name(), "-- true").exitCode()).isZero();
     }
 
     @Test

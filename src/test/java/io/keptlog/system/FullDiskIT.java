@@ -10,6 +10,7 @@ import io.keptlog.system.harness.PartitionFiles;
 import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.Rounds;
 import io.keptlog.system.harness.ServerProcess;
+import io.keptlog.system.harness.WorkGroup;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -53,6 +54,31 @@ class FullDiskIT {
             awaitWritesTo(client, small);
             client.produce(newTopic(client, "next", "persisted"), 0, "after");
             assertThat(client.readAll(small, 0)).startsWith("kept");
+        }
+    }
+
+    @Test
+    void aTopicThatABacklogKeepsAboveItsLimitIsRefusedWhileOthersStillHaveRoom() {
+        try (LoopDisk disk = LoopDisk.make(directory, DISK_MEGABYTES);
+                ServerProcess server = ServerProcess.start(disk.mountPoint().resolve("data"))) {
+            Client client = server.client().login(Client.USERNAME, Client.PASSWORD);
+            client.createStream("s");
+            String other = newTopic(client, "other", "persisted");
+            client.createTopic("s", "jobs", 1, "replicated", "segment_size", "1 MiB", "max_topic_size", "4 MiB");
+            WorkGroup group = WorkGroup.create(client, Client.topic("s", "jobs"), "");
+            group.claim("").expect(204);
+            int sent = produceUntilFull(client, group.topic()).size();
+
+            assertThat(produce(client, group.topic(), "one more").expect(507).text("/reason"))
+                    .contains(group.name(), "offset 0 of partition 0");
+            produce(client, other, message(0)).expect(201);
+            for (Reply claim = group.claim("max_messages=20");
+                    claim.status() != 204;
+                    claim = group.claim("max_messages=20")) {
+                group.say(claim, "ack", "").expect(200);
+            }
+            group.get().has("/done", sent);
+            awaitWritesTo(client, group.topic());
         }
     }
 
