@@ -8,6 +8,7 @@ import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
+import io.keptlog.system.harness.SqsClient;
 import io.keptlog.system.harness.UnpackedJar;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -107,6 +108,8 @@ class ArchiveIT {
         String[] settings = {"--keptlog.archive.url=" + url, "--keptlog.archive.interval=100ms"};
         String jobs;
         String results;
+        SqsClient sqs;
+        String inFlight;
         try (ServerProcess server = ServerProcess.start(data, settings)) {
             Client client = server.client().login(Client.USERNAME, Client.PASSWORD);
             jobs = client.newTopic(PARTITIONS);
@@ -114,6 +117,8 @@ class ArchiveIT {
             String group = jobs + "/consumer-groups/workers";
             client.post(jobs + "/consumer-groups", "{'name': 'workers', 'options': {'lease': '2s'}}")
                     .expect(200, 201);
+            sqs = SqsClient.of("http://127.0.0.1:" + server.port(), client, client.newStream());
+            inFlight = useAQueue(sqs);
             requireArchivedWrites(client, client.newTopic(1));
 
             List<CompletableFuture<Void>> load = new ArrayList<>();
@@ -147,6 +152,7 @@ class ArchiveIT {
         try (ServerProcess server =
                 ServerProcess.start(data, settings[0], settings[1], "--keptlog.archive.write-timeout=5m")) {
             Client client = server.client().login(Client.USERNAME, Client.PASSWORD);
+            requireTheQueueAsItWas(sqs.at("http://127.0.0.1:" + server.port()), inFlight);
             Set<String> withoutResult = restored(client, jobs);
             int all = withoutResult.size();
             withoutResult.removeAll(restored(client, results));
@@ -182,6 +188,29 @@ class ArchiveIT {
             waiting.join().refused(504, 504, "archive_timeout").has("/confirmations/0/durability", "persisted");
             assertThat(waiting.join().number("/confirmations/0/base_offset")).isEqualTo(end);
         }
+    }
+
+    /** Deletes one message, gives one back, and returns the handle of a third, which stays in flight. */
+    private static String useAQueue(SqsClient sqs) {
+        sqs.create("q", "'VisibilityTimeout': '3600'").expect(200);
+        List.of("deleted", "visible", "in flight").forEach(body -> sqs.send("q", body));
+        Reply received = sqs.receive("q", "");
+        sqs.on("q", "DeleteMessage", "'ReceiptHandle': '" + received.text("/Messages/0/ReceiptHandle") + "'")
+                .expect(200);
+        show(sqs, received.text("/Messages/1/ReceiptHandle"));
+        return received.text("/Messages/2/ReceiptHandle");
+    }
+
+    private static void show(SqsClient sqs, String handle) {
+        sqs.on("q", "ChangeMessageVisibility", "'VisibilityTimeout': 0, 'ReceiptHandle': '" + handle + "'")
+                .expect(200);
+    }
+
+    private static void requireTheQueueAsItWas(SqsClient sqs, String inFlight) {
+        Reply again = sqs.receive("q", "").has("/Messages/0/Attributes/ApproximateReceiveCount", "2");
+        assertThat(SqsClient.bodies(again)).containsExactly("visible");
+        show(sqs, inFlight);
+        assertThat(SqsClient.bodies(sqs.receive("q", ""))).containsExactly("in flight");
     }
 
     private Set<String> restored(Client client, String topic) {
