@@ -7,7 +7,7 @@ import {button, card, dialog, facts, field, form, input, notice, select} from '.
 const OPTIONS = {
   order: {label: 'Order', hint: 'It cannot be changed after the first claim.', choices: ['key', 'partition', 'none']},
   start: {label: 'Start', hint: 'first, now or a time. A stored offset wins.'},
-  lease: {label: 'Lease', hint: 'How long a worker has for a claim, from 1s to 1h.'},
+  lease: {label: 'Lease', hint: 'How long a worker has for a claim, from 1s to 1h. For a queue, the visibility timeout, up to 12h.'},
   backoff: {label: 'First back-off', hint: 'The pause before the first retry. It doubles with each one.'},
   backoff_max: {label: 'Longest back-off'},
   max_deliveries: {label: 'Deliveries', hint: 'After so many, a message is a dead letter.'},

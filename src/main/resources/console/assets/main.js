@@ -27,6 +27,7 @@ import {archivePage} from './pages/archive.js';
 import {clusterPage} from './pages/cluster.js';
 import {usersPage} from './pages/users.js';
 import {userPage} from './pages/user.js';
+import {accessKeysPage} from './pages/access-keys.js';
 import {tokensPage} from './pages/tokens.js';
 
 const RENEW_EVERY_MILLIS = 60_000;
@@ -49,6 +50,7 @@ const ROUTES = [
   ['users', usersPage],
   ['users/:user', userPage],
   ['tokens', tokensPage],
+  ['access-keys', accessKeysPage],
 ];
 
 const app = document.getElementById('app');

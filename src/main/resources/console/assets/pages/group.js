@@ -8,6 +8,7 @@ import {optionsCard} from '../group-options.js';
 import {FIGURES, age, lag, state} from '../groups.js';
 import {jobBoard} from '../job-board.js';
 import {rateTiles} from '../job-rates.js';
+import {queueCard} from '../queue.js';
 import {repeat} from '../repeat.js';
 import {readTopic} from '../topic-frame.js';
 import {attempt, button, card, choice, dialog, errorBox, field, form, heading, input, notice, problemBox, table, tile} from '../ui.js';
@@ -30,7 +31,7 @@ export async function groupPage({params, query, signal}) {
   const at = `${frame.at}/consumer-groups/${first.id}`;
   const manages = frame.allows('manage_topics');
   const [actions, note] = [h('span', {class: 'actions'}), h('span', {})];
-  const [stale, trouble, keys, partitions, options] = Array.from({length: 5}, () => h('div', {}));
+  const [stale, trouble, keys, partitions, queue, options] = Array.from({length: 6}, () => h('div', {}));
   const tiles = h('div', {class: 'tiles'});
   const board = jobBoard({frame, at, group: first, query, signal}, refresh);
   let newest = 0;
@@ -42,6 +43,7 @@ export async function groupPage({params, query, signal}) {
     refill(tiles, tile('Lag', lag(group), 'jobs due and not finished'), tile('Oldest', age(group), 'since it was stored'), rateTiles(at, group));
     update(keys, group.blocking_keys.length > 0 && card('Keys that hold others back', table('Keys that hold others back', [...place(frame), ['Jobs waiting', (k) => format.count(k.waiting), {number: true}]], group.blocking_keys)));
     update(partitions, card('Partitions', table('Partitions', [['Partition', (p) => String(p.partition_id)], ['Stored offset', (p) => String(p.stored_offset ?? '–'), {number: true}], ...FIGURES], group.partitions)));
+    update(queue, queueCard(frame.stream.id, group));
     update(options, optionsCard(group, at, manages, refresh));
     return board.refresh(group);
   }
@@ -63,7 +65,7 @@ export async function groupPage({params, query, signal}) {
 
   await show(first);
   repeat(signal, REFRESH_EVERY_MILLIS, refresh);
-  const node = h('div', {}, heading(first.name, {crumbs: [['Groups', '#/groups']], actions, note}), stale, trouble, tiles, board.node, workersCard(frame, at, signal), keys, partitions, options);
+  const node = h('div', {}, heading(first.name, {crumbs: [['Groups', '#/groups']], actions, note}), stale, trouble, tiles, board.node, workersCard(frame, at, signal), keys, partitions, queue, options);
   return {title: `Group ${first.name}`, node};
 }
 

@@ -33,7 +33,7 @@ export async function tokensPage({signal, again}) {
             tokens,
           ),
         );
-  return {title: 'Your tokens', node: h('div', {}, heading('Your tokens', {actions: [h('a', {class: 'button', href: `#/users/${currentUser().id}`}, 'Your password and permissions'), ...(tokens.length > 0 ? [create()] : [])], note: 'Applications use them instead of your password. They stay valid when you change it.'}), list)};
+  return {title: 'Your tokens', node: h('div', {}, heading('Your tokens', {actions: [h('a', {class: 'button', href: `#/users/${currentUser().id}`}, 'Your password and permissions'), h('a', {class: 'button', href: '#/access-keys'}, 'Your SQS keys'), ...(tokens.length > 0 ? [create()] : [])], note: 'Applications use them instead of your password. They stay valid when you change it.'}), list)};
 }
 
 function createToken(again) {

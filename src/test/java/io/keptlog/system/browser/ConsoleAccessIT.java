@@ -4,6 +4,7 @@ package io.keptlog.system.browser;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.SqsClient;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -101,6 +102,37 @@ class ConsoleAccessIT extends ConsoleFixture {
         browser.button("dialog", "Delete");
         browser.awaitText("main", "No tokens");
         client.as("Bearer " + token).get("/streams").expect(401);
+    }
+
+    @Test
+    void aQueuesUrlAndAKeyFromTheConsoleAreAllThatAnSqsClientNeeds() {
+        String topic = topicWith("queued", 0);
+        client.post(topic + "/consumer-groups", "{'name': 'mail', 'options': {'queue': 'mails'}}")
+                .expect(200, 201);
+        logIn();
+        browser.page("/groups/queued/queued/mail");
+        String url = browser.find("[data-name=queue-url]").getText();
+        browser.click("main a", "Your access keys");
+        browser.button("Create access key");
+        browser.type("name", "web");
+        browser.type("stream", "queued");
+        browser.button("dialog", "Create");
+        List<String> values = browser.find("dialog [data-name=variables]")
+                .getText()
+                .lines()
+                .map(line -> line.substring(line.indexOf('=') + 1))
+                .toList();
+        var sqs = new SqsClient(values.get(2), client.as(null), "web", values.get(0), values.get(1), "");
+        sqs.call("GetQueueUrl", "{'QueueName': 'mails'}").expect(200).has("/QueueUrl", url);
+        browser.button("dialog", "Done");
+        browser.awaitGone("dialog");
+        browser.awaitText("table", values.get(0));
+        assertThat((String) browser.run("return document.body.textContent")).doesNotContain(values.get(1));
+        browser.click("button[aria-label='Delete: web']");
+        browser.type("confirm", "web");
+        browser.button("dialog", "Delete");
+        browser.awaitText("main", "No access keys");
+        sqs.call("ListQueues", "{}").expect(403);
     }
 
     @Test

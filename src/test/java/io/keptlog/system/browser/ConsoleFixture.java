@@ -103,6 +103,7 @@ abstract class ConsoleFixture {
                 "/users",
                 "/users/0",
                 "/tokens",
+                "/access-keys",
                 "/nowhere");
     }
 }
