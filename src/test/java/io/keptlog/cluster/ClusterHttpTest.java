@@ -10,6 +10,7 @@ import io.keptlog.client.Producer;
 import io.keptlog.client.Reader;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
+import io.keptlog.system.harness.SqsClient;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -106,6 +107,30 @@ class ClusterHttpTest {
         Awaitility.await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> client.get(
                         topic + "/partitions/0/replication")
                 .has("/kept/guaranteed", false));
+    }
+
+    @Test
+    void aQueueAndItsKeyWorkThroughEitherBrokerAndAfterOneHasLeft() {
+        String message = "'MessageBody': 'x', 'MessageGroupId': 'g', 'MessageDeduplicationId': '1'";
+        SqsClient sqs = SqsClient.of(urlOf(server), client, client.newStream());
+        String id;
+        String handle;
+        try (ConfigurableApplicationContext second = startBroker("for-queues")) {
+            SqsClient other = sqs.at(urlOf(second));
+            LocalCluster.awaitSyncedBookies(clientOf(second), 3);
+            other.create("q.fifo", "'FifoQueue': 'true', 'VisibilityTimeout': '600'")
+                    .expect(200);
+            id = sqs.on("q.fifo", "SendMessage", message).expect(200).text("/MessageId");
+            other.on("q.fifo", "SendMessage", message).has("/MessageId", id);
+            handle = other.receive("q.fifo", "'WaitTimeSeconds': 20")
+                    .has("/Messages/0/MessageId", id)
+                    .text("/Messages/0/ReceiptHandle");
+        }
+        Awaitility.await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> sqs.on("q.fifo", "SendMessage", message)
+                .has("/MessageId", id));
+        assertThat(SqsClient.bodies(sqs.receive("q.fifo", ""))).isEmpty();
+        sqs.on("q.fifo", "DeleteMessage", "'ReceiptHandle': '" + handle + "'").expect(200);
+        sqs.on("q.fifo", "DeleteQueue", "").expect(200);
     }
 
     @Test

@@ -26,6 +26,7 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.apache.commons.codec.digest.DigestUtils;
+import org.jspecify.annotations.Nullable;
 import org.springframework.stereotype.Component;
 
 /** SendMessage and SendMessageBatch. */
@@ -35,6 +36,8 @@ class SendActions {
 
     /** The AWS SDKs send the same value with every attempt of one call. */
     private static final String INVOCATION_ID = "amz-sdk-invocation-id";
+
+    private static final int TRACE_MAX_CHARS = 1_000;
 
     private final QueueSender sender;
     private final QueueAccess access;
@@ -46,7 +49,7 @@ class SendActions {
 
     void send(SqsCall call) throws IOException {
         Queue queue = access.queue(call);
-        SqsMessage message = message(queue, call.parameters());
+        SqsMessage message = message(call, queue, call.parameters());
         message.requireFits(queue);
         call.reply(result(queue, message, store(call, queue, List.of(message)).getFirst()));
     }
@@ -63,7 +66,7 @@ class SendActions {
                 SqsMessage.requireFifoIds(queue, given.text("MessageGroupId"), given.text("MessageDeduplicationId"));
             }
             try {
-                SqsMessage message = message(queue, given);
+                SqsMessage message = message(call, queue, given);
                 bytes += message.sizeBytes();
                 message.requireFits(queue);
                 valid.put(entry.getKey(), message);
@@ -83,7 +86,7 @@ class SendActions {
         reply.writeTo(call.response());
     }
 
-    private static SqsMessage message(Queue queue, Parameters given) {
+    private static SqsMessage message(SqsCall call, Queue queue, Parameters given) {
         SortedMap<String, MessageAttribute> system = attributes(given, "MessageSystemAttributes");
         MessageAttribute trace = system.remove(TRACE_HEADER);
         if (!system.isEmpty() || (trace != null && !trace.type().equals(MessageAttribute.STRING))) {
@@ -94,12 +97,18 @@ class SendActions {
                 attributes(given, "MessageAttributes"),
                 given.text("MessageGroupId"),
                 given.text("MessageDeduplicationId"),
-                trace == null ? null : new String(trace.value(), UTF_8));
+                trace == null ? traceOfRequest(call) : new String(trace.value(), UTF_8));
         return SqsMessage.of(
                 queue,
                 given.requiredText("MessageBody"),
                 metadata,
                 given.number("DelaySeconds", 0, QueueAttribute.DELAY_MAX_SECONDS));
+    }
+
+    /** Tracing libraries add this header by themselves, so one that is too long is no reason to refuse a message. */
+    private static @Nullable String traceOfRequest(SqsCall call) {
+        String trace = call.request().getHeader("X-Amzn-Trace-Id");
+        return trace == null || trace.isEmpty() || trace.length() > TRACE_MAX_CHARS ? null : trace;
     }
 
     static SortedMap<String, MessageAttribute> attributes(Parameters message, String member) {

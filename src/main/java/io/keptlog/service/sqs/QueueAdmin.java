@@ -37,6 +37,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -325,9 +326,17 @@ public final class QueueAdmin {
         });
     }
 
-    /** Ends all of the queue's messages. They stay in the topic, for its other groups and readers. */
+    /** Ends all of the queue's messages, and frees their deduplication ids. They stay in the topic, for its other groups and readers. */
     public void purge(Account account, Queue queue) {
         reset.toEnd(queue.groupName(), account.userId());
+        if (queue.entry().fifo()) {
+            String purge = UUID.randomUUID().toString();
+            groups.update(queue.groupName(), Map.of(), Set.of(), account.userId(), entry -> {
+                var attributes = new TreeMap<>(entry.attributes());
+                attributes.put(QueueSender.LAST_PURGE, purge);
+                return new QueueEntry(entry.name(), entry.modifiedAtMicros(), attributes, entry.tags());
+            });
+        }
     }
 
     public void delete(Queue queue) {

@@ -82,7 +82,7 @@ public enum QueueAttribute {
     }
 
     private String checked(String text, boolean fifo) {
-        if (isOnlyForFifo() && !fifo && !(this == FIFO_QUEUE && text.equalsIgnoreCase("false"))) {
+        if (isOnlyForFifo() && !fifo) {
             throw new SqsException(
                     SqsError.INVALID_ATTRIBUTE_NAME,
                     wireName + " is only for FIFO queues, whose names end with .fifo.");
@@ -102,7 +102,7 @@ public enum QueueAttribute {
                     text.isEmpty() || requireShort(text).replaceAll("\\s", "").equals(ALLOW_ALL),
                     text,
                     "Any user who may send to a queue can make it a dead letter queue.");
-            case FIFO_QUEUE -> oneOf(text, Boolean.toString(fifo));
+            case FIFO_QUEUE -> oneOf(text, "true");
             case CONTENT_BASED_DEDUPLICATION -> oneOf(text, "true", "false");
             case DEDUPLICATION_SCOPE -> oneOf(text, "queue", PER_MESSAGE_GROUP);
             case FIFO_THROUGHPUT_LIMIT -> oneOf(text, "perQueue", "perMessageGroupId");
@@ -213,7 +213,7 @@ public enum QueueAttribute {
         if (this == REDRIVE_POLICY && !present.isEmpty() && !wanted.isEmpty()) {
             return RedrivePolicy.parse(present).equals(RedrivePolicy.parse(wanted));
         }
-        // The name decides whether a queue is FIFO, and the only policy that is supported is also the default.
-        return this == FIFO_QUEUE || this == REDRIVE_ALLOW_POLICY || present.equals(wanted);
+        // The only policy that is supported is also the default.
+        return this == REDRIVE_ALLOW_POLICY || present.equals(wanted);
     }
 }

@@ -46,6 +46,9 @@ import org.jspecify.annotations.Nullable;
  * retry stores only the rest. Thread-safe.
  */
 public final class QueueSender {
+    /** Kept among the attributes of a FIFO queue. It is part of each key, so that no message counts as the repeat of a purged one. */
+    static final String LAST_PURGE = "keptlog-last-purge";
+
     private static final WriteOptions AS_THE_TOPIC_SAYS =
             new WriteOptions(true, null, false, null, MessageBatch.ANY_OFFSET);
     private static final byte[] ANY_BODY = {};
@@ -163,7 +166,8 @@ public final class QueueSender {
         } else {
             key = "queue " + first.deduplicationId();
         }
-        return ("\0\0sqs " + key).getBytes(UTF_8);
+        String purge = queue.entry().attributes().get(LAST_PURGE);
+        return ("\0\0sqs " + (purge == null ? "" : purge + " ") + key).getBytes(UTF_8);
     }
 
     /** A message that retention has deleted since keeps the id that it would have got now. */

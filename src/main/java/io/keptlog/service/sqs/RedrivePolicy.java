@@ -17,7 +17,6 @@ import tools.jackson.databind.json.JsonMapper;
 record RedrivePolicy(String accountId, String queueName, int maxReceiveCount) {
     private static final String TARGET = "deadLetterTargetArn";
     private static final String COUNT = "maxReceiveCount";
-    private static final int COUNT_DEFAULT = 10;
     private static final int COUNT_MAX = 1_000;
     private static final Pattern ARN = Pattern.compile("arn:[\\w-]+:sqs:[\\w.-]*:([0-9]+):([\\w.-]+)");
 
@@ -37,9 +36,7 @@ record RedrivePolicy(String accountId, String queueName, int maxReceiveCount) {
             throw invalid(TARGET + " must be the QueueArn of a queue");
         }
         JsonNode count = policy.path(COUNT);
-        long receives = count.isMissingNode()
-                ? COUNT_DEFAULT
-                : Quantities.number(count.stringValue(count.toString())).orElse(0L);
+        long receives = Quantities.number(count.stringValue(count.toString())).orElse(0L);
         if (receives < 1 || receives > COUNT_MAX) {
             throw invalid(COUNT + " must be a whole number from 1 to " + COUNT_MAX);
         }

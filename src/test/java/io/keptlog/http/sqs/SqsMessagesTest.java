@@ -104,6 +104,13 @@ class SqsMessagesTest extends SqsFixture {
     }
 
     @Test
+    void theTraceOfTheRequestGoesWithItsMessage() {
+        sqs.on("jobs", "SendMessage", "'MessageBody': 'x'", "X-Amzn-Trace-Id", "Root=2")
+                .expect(200);
+        sqs.receive("jobs", "").has("/Messages/0/Attributes/AWSTraceHeader", "Root=2");
+    }
+
+    @Test
     void aMessageHasAtMostOneMibHoweverItIsEscaped() {
         sqs.send("jobs", "\\u0041".repeat(MIB));
         sqs.send("jobs", "a" + "😀".repeat(50_000));
@@ -208,6 +215,11 @@ class SqsMessagesTest extends SqsFixture {
                     .expect(200);
         }
         assertThat(bodies(sqs.receive("q.fifo", ""))).containsExactly("b", "c", "c");
+
+        sqs.on("q.fifo", "PurgeQueue", "").expect(200);
+        sqs.on("q.fifo", "SendMessage", "'MessageBody': 'c', 'MessageGroupId': 'g'")
+                .expect(200);
+        assertThat(bodies(sqs.receive("q.fifo", ""))).containsExactly("c");
     }
 
     @Test

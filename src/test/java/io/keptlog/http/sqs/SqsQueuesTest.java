@@ -88,6 +88,7 @@ class SqsQueuesTest extends SqsFixture {
         "SqsManagedSseEnabled,true,InvalidAttributeValue",
         "Colour,red,InvalidAttributeName",
         "QueueArn,arn,InvalidAttributeName",
+        "FifoQueue,false,InvalidAttributeName",
         "ContentBasedDeduplication,true,InvalidAttributeName",
         "RedrivePolicy,{},InvalidParameterValue"
     })
@@ -205,6 +206,7 @@ class SqsQueuesTest extends SqsFixture {
     void aMessageMovesAfterExactlyMaxReceiveCountAlsoToAQueueThatWasCreatedAgain() {
         refused(set("jobs", redriveTo("dead", "2")), 400, INVALID);
         sqs.create("dead", "").expect(200);
+        refused(set("jobs", redriveTo("dead", "null")), 400, INVALID);
         set("jobs", redriveTo("dead", "\\'2\\'")).expect(200);
         sqs.create("jobs", redriveTo("dead", "2")).expect(200);
         sqs.on("dead", "DeleteQueue", "").expect(200);
