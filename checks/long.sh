@@ -23,13 +23,14 @@ try mvn -B -ntp -Pci verify -Dtest=NoSuch -Dsurefire.failIfNoSpecifiedTests=fals
 try checks/central.sh
 try bench/scale.sh -Dit.test=MixedRunIT -Dmixed.minutes=$((minutes * 2))
 try checks/iggy.sh
+try checks/sqs.py cluster
 try checks/histories.sh $((minutes * 60))
 try mvn -B -ntp -Pci verify -Dtest=ClaimHistoryTest -Dclaims.histories=$((minutes * 100)) -Dit.test=JobsUnderKillsIT -Dclaims.jobs=100000 -Dclaims.kills=5
 try mvn -B -ntp -Pci verify -Dtest=RestoreTest -Dkeptlog.stride=1 -Dit.test=ArchiveIT -Darchive.jobs=5000
 try checks/chaos.sh $((minutes * 60)) 3/3/2
 try FUZZ_SECONDS=$((minutes * 60)) checks/contract.sh
-# Each of eleven properties runs for so long.
-try mvn -B -ntp -Pquick test -Dtest=EventCursorPropertyTest,EventSplittingPropertyTest,BinaryFormPropertyTest -Dkeptlog.fuzz.seconds=$((minutes * 2))
+# Each property runs for so long.
+try mvn -B -ntp -Pquick test -Dtest=EventCursorPropertyTest,EventSplittingPropertyTest,BinaryFormPropertyTest,SignatureV4Test,MessageAttributesPropertyTest -Dkeptlog.fuzz.seconds=$((minutes * 2))
 try bench/scale.sh -Dit.test=ManyPartitionsIT,UnpluggedBookieIT
 try bench/handover.sh
 try checks/attacks.py

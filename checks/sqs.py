@@ -1,0 +1,265 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Lets unmodified SQS clients work through crashes: boto3, Celery, sqs-consumer, and Spring Cloud AWS on Spring Boot 4 and 3.
+
+  checks/sqs.py install    installs the clients in target/sqs, from PyPI, npm and Maven Central
+  checks/sqs.py            also kills the workers in the middle of their jobs, and then the server
+  checks/sqs.py cluster    the same, but kills the broker that owns the most queues
+
+Each client in checks/sqs sends the numbers on its standard input as jobs, and prints "sent N" or "failed N". Its worker prints "began N", waits while
+the file "hold" exists, and prints "done N". Every job that was sent must be done. A proxy loses the reply to every fifth send, and no job may be
+stored twice for that. Build the jar before: mvn -DskipTests package. After a failure, the logs stay in the directory it names.
+"""
+import base64
+import contextlib
+import itertools
+import json
+import os
+import select
+import shutil
+import signal
+import socket
+import socketserver
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import urllib.parse
+import urllib.request
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+from starter import (
+    HTTP,
+    JAR,
+    PASSWORD,
+    QUICK,
+    TOP,
+    USER,
+    Program,
+    free_port,
+    get,
+    keptlog,
+    maven,
+    require,
+)
+
+SOURCES = TOP / "checks/sqs"
+INSTALLED = TOP / "target/sqs"
+SPRING = {"spring4": ("4.2.0", "4.1.0"), "spring3": ("3.5.16", "3.4.2")}
+ROUND = 12
+
+
+def install() -> None:
+    """Does nothing if the sources have not changed since the last time."""
+    done = INSTALLED / "installed"
+    if done.exists() and all(source.stat().st_mtime < done.stat().st_mtime for source in [Path(__file__), *SOURCES.rglob("*.*")]):
+        return
+    shutil.copytree(SOURCES, INSTALLED, dirs_exist_ok=True)
+    subprocess.run([sys.executable, "-m", "venv", INSTALLED / "venv"], check=True)
+    subprocess.run([INSTALLED / "venv/bin/pip", "install", "-q", "--disable-pip-version-check", "-r", SOURCES / "requirements.txt"], check=True)
+    subprocess.run(["npm", "install", "--prefix", INSTALLED, "--no-audit", "--no-fund", "--loglevel=error"], check=True)
+    for name, (boot, awspring) in SPRING.items():
+        project = Path(shutil.copytree(SOURCES / "spring", INSTALLED / name, dirs_exist_ok=True))
+        maven(project, "compile", "dependency:build-classpath", "-Dmdep.outputFile=classpath", f"-Dboot.version={boot}", f"-Dawspring.version={awspring}")
+    done.touch()
+
+
+def commands(endpoint: str) -> dict[str, list[str]]:
+    """By the name of the client's queue."""
+    python = str(INSTALLED / "venv/bin/python")
+    java = str(Path(os.environ["JAVA_HOME"], "bin/java")) if os.environ.get("JAVA_HOME") else "java"
+    return {
+        "boto3.fifo": [python, str(INSTALLED / "boto3_client.py")],
+        "celery-prefork": [python, str(INSTALLED / "celery_client.py"), "prefork"],
+        "celery-gevent": [python, str(INSTALLED / "celery_client.py"), "gevent"],
+        "node": ["node", str(INSTALLED / "consumer.mjs")],
+    } | {name: [java, *QUICK, "-cp", f"{INSTALLED / name}/target/classes:{(INSTALLED / name / 'classpath').read_text()}", "check.Listener",
+                f"--queue={name}", f"--spring.cloud.aws.endpoint={endpoint}"] for name in SPRING}
+
+
+class Proxy(socketserver.ThreadingTCPServer):
+    """A load balancer in front of these ports that loses some replies."""
+
+    daemon_threads = True
+    request_queue_size = 128
+
+    def __init__(self, ports: list[int]) -> None:
+        super().__init__(("127.0.0.1", 0), socketserver.BaseRequestHandler)
+        self.ports = itertools.cycle(ports)
+        self.tries = len(ports)
+        self.seen: set[bytes] = set()
+        self.lost = 0
+        self.url = f"http://127.0.0.1:{self.server_address[1]}"
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def finish_request(self, request: Any, client_address: Any) -> None:
+        for _ in range(self.tries):
+            with contextlib.suppress(ConnectionRefusedError), socket.create_connection(("127.0.0.1", next(self.ports))) as server:
+                self.relay(request, server)
+                return
+
+    def loses_reply(self, request: bytes) -> bool:
+        """Only the reply to a first attempt, so that the SDK has retries left."""
+        invocation = request.lower().partition(b"amz-sdk-invocation-id:")[2][:37]
+        if b"AmazonSQS.SendMessage" not in request or invocation in self.seen:
+            return False
+        self.seen.add(invocation)
+        return len(self.seen) % 5 == 0
+
+    def relay(self, client: socket.socket, server: socket.socket) -> None:
+        lose = False
+        with contextlib.suppress(OSError):
+            while True:
+                source = select.select([client, server], [], [])[0][0]
+                data = source.recv(65_536)
+                if not data or (lose and source is server):
+                    self.lost += bool(data)
+                    return
+                lose = lose or (source is client and self.loses_reply(data))
+                (server if source is client else client).sendall(data)
+
+
+class Client:
+    """One of the programs, through its restarts."""
+
+    def __init__(self, queue: str, start: Callable[[int], Program]) -> None:
+        self.queue, self.launch = queue, start
+        self.runs: list[Program] = []
+        self.jobs = 0
+
+    def start(self) -> None:
+        self.runs.append(self.launch(len(self.runs)))
+
+    def said(self, *words: str) -> set[int]:
+        return {int(job) for run in self.runs for job in run.find(rf"^(?:{'|'.join(words)}) (\d+)\b")}
+
+    def send(self) -> None:
+        stdin = self.runs[-1].process.stdin
+        assert stdin
+        stdin.write("".join(f"{job}\n" for job in range(self.jobs, self.jobs + ROUND)).encode())
+        self.jobs += ROUND
+
+    def await_sends(self) -> None:
+        self.runs[-1].wait(f"{self.queue} to send its jobs", lambda: len(self.said("sent", "failed")) == self.jobs)
+
+    def await_a_job_in_progress(self) -> None:
+        self.runs[-1].wait(f"{self.queue} to begin a job", lambda: self.said("began") - self.said("done"))
+
+    def await_all_done(self) -> None:
+        self.await_sends()
+        self.runs[-1].wait(f"{self.queue} to finish every job that was sent", lambda: self.said("sent") <= self.said("done"))
+
+    def verify(self, url: str) -> None:
+        topic = f"{url}/streams/shop/topics/{self.queue}"
+        self.runs[-1].wait(f"{self.queue} to delete every message", lambda: get(f"{topic}/consumer-groups/{self.queue}")["lag_messages"] == 0)
+        stored = [event["base64"] for event in get(f"{topic}/events?payload=base64&limit=1000")["events"]]
+        sent = self.said("sent")
+        require(len(stored) == len(set(stored)), f"{self.queue}: a job was stored twice.")
+        require(sent >= set(range(self.jobs - ROUND, self.jobs)), f"{self.queue}: some of the last sends have failed, although the server was back.")
+        print(f"{self.queue}: all {len(sent)} acknowledged jobs of {self.jobs} are done, and {len(stored)} were stored, each once.", flush=True)
+
+
+def post(url: str, body: dict[str, str]) -> Any:
+    headers = {"Authorization": "Basic " + base64.b64encode(f"{USER}:{PASSWORD}".encode()).decode(), "Content-Type": "application/json"}
+    with HTTP.open(urllib.request.Request(url, json.dumps(body).encode(), headers), timeout=60) as reply:
+        return json.load(reply)
+
+
+def work_through_crashes(directory: Path, urls: list[str], crash: Callable[[], None], recover: Callable[[], str]) -> None:
+    """`recover` returns the URL of a server that is running."""
+    post(urls[0] + "/streams", {"name": "shop"})
+    key = post(urls[0] + "/access-keys", {"stream": "shop", "name": "check"})
+    hold = directory / "hold"
+    with Proxy([urllib.parse.urlsplit(url).port or 0 for url in urls]) as proxy, contextlib.ExitStack() as running:
+        variables = {"AWS_ACCESS_KEY_ID": key["access_key_id"], "AWS_SECRET_ACCESS_KEY": key["secret_access_key"], "AWS_ENDPOINT_URL_SQS": proxy.url,
+                     "AWS_REGION": "eu-west-1", "AWS_DEFAULT_REGION": "eu-west-1", "AWS_EC2_METADATA_DISABLED": "true",
+                     "AWS_CONFIG_FILE": os.devnull, "AWS_SHARED_CREDENTIALS_FILE": os.devnull, "no_proxy": "127.0.0.1"}
+
+        def client(queue: str, command: list[str]) -> Client:
+            return Client(queue, lambda run: running.enter_context(Program(command, directory / f"{queue}-{run}.log", variables)))
+
+        clients = [client(queue, command) for queue, command in commands(proxy.url).items()]
+
+        def everyone(*steps: Callable[[Client], None]) -> None:
+            for step, one in itertools.product(steps, clients):
+                step(one)
+
+        hold.touch()
+        everyone(Client.start, Client.send, Client.await_sends, Client.await_a_job_in_progress, lambda one: one.runs[-1].kill())
+        hold.unlink()
+        everyone(Client.start, Client.send, Client.await_all_done)
+
+        # The server dies while workers hold messages and senders send. The workers then cannot delete what they finish.
+        hold.touch()
+        everyone(Client.send, Client.await_sends, Client.await_a_job_in_progress, Client.send)
+        clients[0].runs[-1].wait("a send", lambda: clients[0].jobs - ROUND in clients[0].said("sent"))
+        crash()
+        hold.unlink()
+        url = recover()
+        # With its default pool, Celery never polls again after one receive has failed; see docs/reference/sqs.md.
+        prefork = next(one for one in clients if one.queue == "celery-prefork")
+        prefork.await_sends()
+        prefork.runs[-1].kill()
+        prefork.start()
+        everyone(Client.await_all_done, Client.send, Client.await_all_done, lambda one: one.verify(url))
+        require(proxy.lost > len(clients), f"The proxy has lost only {proxy.lost} replies.")
+        proxy.shutdown()
+
+
+def kill_the_server(directory: Path) -> None:
+    port = free_port(29_000)
+    url = f"http://127.0.0.1:{port}"
+    servers: list[Program] = []
+    with contextlib.ExitStack() as running:
+        def start() -> str:
+            server = running.enter_context(keptlog(directory / f"server-{len(servers)}.log", f"--server.port={port}", f"--keptlog.data-dir={directory}/data",
+                                                   "--keptlog.write-timeout=30s", "--logging.level.org.springframework.boot.tomcat.TomcatWebServer=info"))
+            servers.append(server)
+            server.wait("the server", lambda: server.find("Tomcat started on port"))
+            return url
+
+        work_through_crashes(directory, [start()], lambda: servers[-1].kill(), start)
+
+
+def kill_a_broker(directory: Path) -> None:
+    with keptlog(directory / "cluster.log", "dev-cluster", "--bookies=2", "--brokers=2", "--port=0", f"--dir={directory}/cluster",
+                 "--broker-arg=--keptlog.cluster.session-timeout=10s", "--broker-arg=--keptlog.write-timeout=30s") as cluster:
+        cluster.wait("the cluster", lambda: cluster.find("^dev-cluster is ready"))
+        brokers = cluster.find(r"^(broker-\d) +pid (\d+) +(\S+)$")
+
+        def crash() -> None:
+            owned = get(brokers[0][2] + "/cluster/partitions")["owned"]
+            victim = max(brokers, key=lambda broker: owned.get(broker[0], 0))
+            brokers.remove(victim)
+            os.kill(int(victim[1]), signal.SIGKILL)
+            print(f"Killed {victim[0]}, the owner of {owned[victim[0]]} partitions.", flush=True)
+
+        def recover() -> str:
+            name, _, url = brokers[0]
+            queues = len(get(url + "/streams/shop/topics"))
+            cluster.wait("the other broker to take over", lambda: get(url + "/cluster/partitions")["owned"].get(name, 0) >= queues)
+            return str(url)
+
+        work_through_crashes(directory, [broker[2] for broker in brokers], crash, recover)
+
+
+def main() -> None:
+    if sys.argv[1:] not in ([], ["install"], ["cluster"]):
+        sys.exit(__doc__)
+    install()
+    if sys.argv[1:] == ["install"]:
+        return
+    require(JAR.is_file(), "Build the jar before: mvn -DskipTests package")
+    directory = Path(tempfile.mkdtemp(prefix="keptlog-sqs-"))
+    print(f"Working in {directory}", flush=True)
+    began = time.monotonic()
+    (kill_a_broker if sys.argv[1:] else kill_the_server)(directory)
+    print(f"The SQS clients took {time.monotonic() - began:.0f} s.")
+    shutil.rmtree(directory)
+
+
+if __name__ == "__main__":
+    main()
