@@ -43,6 +43,7 @@ class DocumentedBlocksTest {
             Map.entry("docs/moving.md", "archive/MoveIT"),
             Map.entry("docs/recurring.md", "http/RecurringJobsTest"),
             Map.entry("docs/reference/senders.md", "http/SendersTest"),
+            Map.entry("docs/sqs.md", "system/SqsGuideIT"),
             Map.entry("examples/README.md", "system/ExamplesIT"));
 
     /** Bash blocks that are run one by one: the document, the heading above, the test. */

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.system;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.keptlog.cluster.dev.FreePorts;
+import io.keptlog.system.harness.PastedCommands;
+import io.keptlog.system.harness.ServerProcess;
+import io.keptlog.system.harness.Shell;
+import io.keptlog.system.harness.UnpackedJar;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Follows docs/sqs.md as pasted. Its Python blocks become files, and after each command the script waits for the output that the page shows. */
+@Tag("long")
+class SqsGuideIT {
+    private static final Path PAGE = Path.of("docs/sqs.md");
+    private static final Path PYTHON = Path.of("target/sqs/venv/bin").toAbsolutePath();
+    private static final Pattern BLOCK = Pattern.compile("```(bash|python|text)\n(.*?)```", Pattern.DOTALL);
+    private static final String BEGINNING =
+            """
+            set -eu -o pipefail
+            exec > output 2>&1
+            shown() {
+              local end=$((SECONDS + 300))
+              until grep -q -- "$1" <(tail -c "+$from" output); do [ $SECONDS -lt $end ]; sleep 0.2; done
+            }
+            """;
+
+    @Test
+    void theExamplesWork(@TempDir Path directory) throws IOException {
+        assumeTrue(Files.isExecutable(PYTHON.resolve("celery")), "checks/sqs.py install has not run");
+        Path launcher = Files.createDirectories(directory.resolve("bin")).resolve("keptlog");
+        Files.writeString(launcher, "#!/bin/sh\nexec " + UnpackedJar.shellCommand() + " \"$@\"\n");
+        assertThat(launcher.toFile().setExecutable(true)).isTrue();
+
+        var script = new StringBuilder(BEGINNING);
+        for (MatchResult block : BLOCK.matcher(Files.readString(PAGE)).results().toList()) {
+            String text = block.group(2);
+            switch (block.group(1)) {
+                case "python" -> Files.writeString(
+                        directory.resolve(text.substring("# ".length(), text.indexOf('\n'))), text);
+                case "bash" -> script.append("from=$(($(wc -c < output) + 1))\n")
+                        .append(text);
+                default -> text.lines().forEach(line -> script.append("shown '")
+                        .append(line.replace("...", ".*"))
+                        .append("'\n"));
+            }
+        }
+        int port = FreePorts.next();
+        Shell.Outcome outcome = PastedCommands.run(script.toString(), directory, port, environment(port));
+        assertThat(outcome.exitCode())
+                .as(Files.readString(directory.resolve("output")))
+                .isZero();
+    }
+
+    private static Map<String, String> environment(int port) {
+        Map<String, String> environment = new HashMap<>(ServerProcess.ROOT);
+        environment.putAll(Map.of(
+                "SERVER_PORT", Integer.toString(port),
+                "KEPTLOG_CLIENT_URL", "http://127.0.0.1:" + port,
+                "KEPTLOG_WRITE_TIMEOUT", "30s",
+                "PATH", PYTHON + ":" + System.getenv("PATH"),
+                "PYTHONUNBUFFERED", "1",
+                // The page replaces these. If that failed, its clients would still find no other endpoint and no other
+                // key.
+                "AWS_ENDPOINT_URL", "http://127.0.0.1:" + port,
+                "AWS_ACCESS_KEY_ID", "madeUp",
+                "AWS_SECRET_ACCESS_KEY", "madeUp",
+                "AWS_EC2_METADATA_DISABLED", "true"));
+        return environment;
+    }
+}
