@@ -233,4 +233,28 @@ class SqsQueuesTest extends SqsFixture {
         set("jobs", "'RedrivePolicy': ''").expect(200);
         assertThat(attributes("jobs").text()).doesNotContain("RedrivePolicy");
     }
+
+    @Test
+    void aDeadLetterIsRetriedAsInAnyGroup() {
+        sqs.create("dead", "").expect(200);
+        set("jobs", redriveTo("dead", "1")).expect(200);
+        String id = sqs.send("jobs", "x");
+        sqs.receive("jobs", "'VisibilityTimeout': 0").has("/Messages/0/MessageId", id);
+        assertThat(bodies(sqs.receive("jobs", ""))).isEmpty();
+
+        root.post(stream + "/topics/jobs/consumer-groups/jobs/jobs/retry", "{'state': 'dead'}")
+                .has("/count", 1);
+        sqs.receive("jobs", "'WaitTimeSeconds': 20").has("/Messages/0/MessageId", id);
+    }
+
+    @Test
+    void aQueueGoesOnAfterItsTopicWasPurged() {
+        sqs.send("jobs", "old");
+        String handle = "'ReceiptHandle': '" + sqs.receive("jobs", "").text("/Messages/0/ReceiptHandle") + "'";
+        root.delete(stream + "/topics/jobs/purge").expect(204);
+        root.produce(stream + "/topics/jobs", 0, "new");
+
+        sqs.on("jobs", "DeleteMessage", handle).expect(200);
+        assertThat(bodies(sqs.receive("jobs", ""))).containsExactly("new");
+    }
 }
