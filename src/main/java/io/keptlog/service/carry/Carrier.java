@@ -87,6 +87,14 @@ public final class Carrier implements WaitingJobs {
     }
 
     @Override
+    public long oldestJob(PartitionLog log, GroupEntry group, long endOffset) {
+        long[] jobs = catalog.uses(Format.QUEUES)
+                ? needs.of(log.spec(), group, 0, endOffset).offsets()
+                : new long[0];
+        return jobs.length == 0 ? endOffset : jobs[0];
+    }
+
+    @Override
     public Cleared carry(PartitionLog log, long endOffset, boolean awaitsArchive) {
         PartitionSpec spec = log.spec();
         TopicEntry topic = needs.latestTopic(spec);

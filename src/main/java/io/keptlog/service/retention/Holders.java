@@ -44,7 +44,9 @@ final class Holders {
             } else {
                 long backlog = jobs.backlogStart(log, group, next, endOffset);
                 if (backlog < endOffset) {
-                    holders.add(new Holder(Holder.Kind.BACKLOG, keyOf(group), partitionId, backlog, next));
+                    // The stored offset cannot tell: a group whose very first job waits has none.
+                    long oldest = jobs.oldestJob(log, group, backlog);
+                    holders.add(new Holder(Holder.Kind.BACKLOG, keyOf(group), partitionId, backlog, oldest));
                 }
             }
         }

@@ -17,6 +17,9 @@ public interface WaitingJobs {
      */
     long backlogStart(PartitionLog log, GroupEntry group, long fromOffset, long endOffset);
 
+    /** The offset of a claiming group's oldest job, which may have been carried; {@code endOffset} if it has none before that. */
+    long oldestJob(PartitionLog log, GroupEntry group, long endOffset);
+
     /**
      * Carries the waiting jobs, and the events that are not due yet, out of the first segments.
      *

@@ -397,6 +397,18 @@ class CarryTest {
     }
 
     @Test
+    void aBacklogBehindACarriedDeadLetterNamesThatJob() {
+        limitedBySize();
+        deadLetter("anna");
+        traffic();
+        assertThat(node.first()).isPositive();
+        send(100);
+        node.cleanUp();
+        var gate = new SpaceGate(node.retention, () -> true, ArchiveService.NONE);
+        assertThat(gate.problemOf(node.topic())).contains("offset 101 of partition 0", "oldest job, at offset 0,");
+    }
+
+    @Test
     void soManyWaitingJobsThatTheyFillTheLimitAreNamed() {
         limitedBySize();
         IntStream.range(0, 40).forEach(i -> deadLetter("k" + i));
