@@ -212,7 +212,12 @@ class CarriedJobsIT {
     }
 
     private void resolveReports() {
-        for (JsonNode id : root.get("/recovery").expect(200).json().findValues("id")) {
+        JsonNode reports = root.get("/recovery").expect(200).json();
+        assertThat(reports.findValues("restore"))
+                .flatMap(restore -> restore.findValuesAsString("partition_id"))
+                .as("a restore names no hidden log")
+                .containsOnly("0");
+        for (JsonNode id : reports.findValues("id")) {
             root.post("/recovery/" + id.asLong() + "/resolve", "{}").expect(200);
         }
     }

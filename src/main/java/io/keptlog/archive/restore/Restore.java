@@ -345,6 +345,11 @@ public final class Restore {
         List<String> warnings = RestoreReport.warnings(target.kind().noun, request.takeOver(), chosen.plan.safeFence());
         warnings.addAll(built.warnings());
         warnings.addAll(RestoreReport.aboutAccessKeys(catalog));
+        List<ArchivedLog> partitions =
+                logs.stream().filter(log -> !log.ref().isCarryLog()).toList();
+        long messages = partitions.stream()
+                .mapToLong(log -> log.endOffset() - log.firstOffset())
+                .sum();
         target.complete(
                 catalog,
                 new RestoreReport(
@@ -352,11 +357,8 @@ public final class Restore {
                         toCluster ? target.address() : null,
                         chosen.plan.commit(),
                         moment(chosen.state),
-                        logs.size(),
-                        logs.stream()
-                                        .mapToLong(log -> log.endOffset() - log.firstOffset())
-                                        .sum()
-                                - built.lostMessages(),
+                        partitions.size(),
+                        Math.max(0, messages - built.lostMessages()),
                         logs.stream().mapToLong(ArchivedLog::sizeBytes).sum(),
                         built.epoch(),
                         request.takeOver(),

@@ -144,8 +144,8 @@ public final class RestoreCommand implements Callable<Integer> {
                 ClusterWriter writer = cluster.isGiven() ? cluster.connect() : null;
                 Standby standby = standby(store, writer);
                 StandbyMetrics served = address == null ? null : new StandbyMetrics(address, standby::status)) {
-            output.note("Following the archive in " + (writer == null ? dataDir : writer.metadataUri()) + "."
-                    + (served == null ? "" : " Metrics: " + served.url()));
+            output.note("Following the archive, and copying it to " + (writer == null ? dataDir : writer.metadataUri())
+                    + "." + (served == null ? "" : " Metrics: " + served.url()));
             new StandbyLoop(standby, output).run();
         }
     }

@@ -29,6 +29,7 @@ public record RestoreReply(
                         restore.commit(),
                         restore.tookOver(),
                         restore.ends().stream()
+                                .filter(end -> !end.partition().isCarryLog())
                                 .map(end -> new Partition(
                                         end.partition().streamId(),
                                         end.partition().topicId(),
