@@ -99,6 +99,12 @@ def idle_cost(server: run.Keptlog, topic: str, workers: int) -> float:
         return float(statistics.median(shares))
 
 
+def build_workers(directory: str) -> str:
+    go = shutil.which("go") or "/usr/local/go/bin/go"
+    subprocess.run([go, "build", "-o", directory, "."], cwd=run.HERE / "workers", check=True)
+    return directory + "/workers"
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=3)
@@ -106,9 +112,7 @@ def main() -> None:
     options = parser.parse_args()
     with contextlib.ExitStack() as stack:
         directory = stack.enter_context(tempfile.TemporaryDirectory())
-        go = shutil.which("go") or "/usr/local/go/bin/go"
-        subprocess.run([go, "build", "-o", directory, "."], cwd=run.HERE / "workers", check=True)
-        bench = Bench(directory + "/workers")
+        bench = Bench(build_workers(directory))
         keptlog = stack.enter_context(contextlib.closing(SyncedKeptlog("Keptlog", options.jar)))
         rows: list[tuple[str, run.Process, str]] = [
             ("acknowledge and claim in one request", keptlog, "claims-combined"),

@@ -150,7 +150,12 @@ class Client:
 
 
 def kafka_class_path() -> str:
-    pom, resolved = run.HERE / "kafka" / "pom.xml", TARGET / "kafka-class-path.txt"
+    return class_path_of("kafka")
+
+
+def class_path_of(peer: str) -> str:
+    """Maven fetches what the pom.xml in that directory names."""
+    pom, resolved = run.HERE / peer / "pom.xml", TARGET / f"{peer}-class-path.txt"
     if not resolved.exists() or resolved.stat().st_mtime < pom.stat().st_mtime:
         resolved.unlink(missing_ok=True)
         subprocess.run(["mvn", "-B", "-q", "-f", str(pom), "dependency:build-classpath", f"-Dmdep.outputFile={resolved}"], check=True)

@@ -175,12 +175,14 @@ class IggyApi(Process):
 
 
 class Keptlog(IggyApi):
-    def __init__(self, name, jar, heap_mb=1024, settings=()):
+    def __init__(self, name, jar, heap_mb=1024, settings=(), java=()):
+        """`java` is the command up to the JVM's settings, in place of one that only sets the heap."""
         jar = pathlib.Path(jar).resolve()
         cache = jar.with_name("keptlog.aot")
         options = [f"-XX:AOTCache={cache}"] if cache.exists() else []
+        java = java or [JAVA, f"-Xmx{heap_mb}m"]
         super().__init__(
-            name, [JAVA, f"-Xmx{heap_mb}m", *options, "-jar", str(jar), "--server.port={port}", "--keptlog.data-dir={directory}/data", *settings],
+            name, [*java, *options, "-jar", str(jar), "--server.port={port}", "--keptlog.data-dir={directory}/data", *settings],
             {"KEPTLOG_ROOT_USERNAME": "root", "KEPTLOG_ROOT_PASSWORD": "root-pass-1"})
 
     def logs(self, batches: list[list[str]], compression: str) -> "Load":

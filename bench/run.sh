@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measures target/keptlog.jar beside a plain servlet, and beside other builds and servers if they are named: bench/run.sh --help
 set -euo pipefail
-if [ "${1:-}" = --claims ] || [ "${1:-}" = --events ] || [ "${1:-}" = --kafka ]; then
+if [ "${1:-}" = --claims ] || [ "${1:-}" = --events ] || [ "${1:-}" = --kafka ] || [ "${1:-}" = --sqs ]; then
     exec python3 "$(dirname "$0")/${1#--}.py" "${@:2}"
 fi
 if [ "${1:-}" = --archive ]; then

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Workers takes jobs from a server until there are none, and prints how many and in how many seconds. bench/claims.py runs it.
+// Workers takes jobs from a server until there are none, and prints how many and in how many seconds. bench/claims.py and bench/sqs.py run it.
 // Each protocol is spoken directly on a socket, so that no server pays for a heavier client library.
 package main
 
@@ -20,10 +20,10 @@ import (
 )
 
 var (
-	protocol      = flag.String("protocol", "claims", "claims, claims-combined, polls, redis, redis-pipelined or nats; nats-fill stores the jobs")
+	protocol      = flag.String("protocol", "claims", "claims, claims-combined, polls, redis, redis-pipelined or nats; nats-fill stores the jobs; sqs.go has more")
 	address       = flag.String("address", "", "host:port")
-	name          = flag.String("name", "", "the topic's path, or the name of the stream")
-	authorization = flag.String("authorization", "", "for HTTP")
+	name          = flag.String("name", "", "the topic's path, or the name of the stream; for SQS, the queue's URL")
+	authorization = flag.String("authorization", "", "for HTTP; for SQS, KEY_ID:SECRET")
 	batch         = flag.Int("batch", 1, "jobs at a time")
 	workers       = flag.Int("workers", 16, "connections")
 	jobs          = flag.Int("jobs", 0, "how many there are")
@@ -68,6 +68,14 @@ func number(text string, base int) int {
 func (c *connection) http(method, path, body string) []byte {
 	fmt.Fprintf(c, "%s %s HTTP/1.1\r\nHost: h\r\nAuthorization: %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s",
 		method, *name+path, *authorization, len(body), body)
+	if status := c.httpReply(); !strings.HasPrefix(status, "HTTP/1.1 2") {
+		log.Fatalf("%s %s: %s %s", method, path, status, c.body)
+	}
+	return c.body
+}
+
+// Reads a reply into the body, and returns its status line.
+func (c *connection) httpReply() string {
 	status, length := c.line(), 0
 	for header := c.line(); header != ""; header = c.line() {
 		if value, ok := strings.CutPrefix(header, "Content-Length:"); ok {
@@ -88,10 +96,7 @@ func (c *connection) http(method, path, body string) []byte {
 			break
 		}
 	}
-	if !strings.HasPrefix(status, "HTTP/1.1 2") {
-		log.Fatalf("%s %s: %s %s", method, path, status, c.body)
-	}
-	return c.body
+	return status
 }
 
 // Returns the id of the new claim, and how many jobs it has.
@@ -236,8 +241,19 @@ func fillNats(c *connection) int {
 	return 0
 }
 
+func dial(worker int, deadline time.Time) *connection {
+	socket, err := net.Dial("tcp", *address)
+	must(err)
+	must(socket.SetDeadline(deadline))
+	return &connection{ReadWriter: bufio.NewReadWriter(bufio.NewReaderSize(socket, 1<<16), bufio.NewWriterSize(socket, 1<<16)), number: worker}
+}
+
 func main() {
 	flag.Parse()
+	if strings.HasPrefix(*protocol, "sqs-") {
+		runSQS()
+		return
+	}
 	step := map[string]func(*connection) int{
 		"claims": claimThenAck, "claims-combined": ackAndClaim, "polls": poll,
 		"redis": readGroup, "redis-pipelined": readGroup, "nats": fetch, "nats-fill": fillNats,
@@ -246,10 +262,7 @@ func main() {
 	var running sync.WaitGroup
 	start := time.Now()
 	for worker := 1; worker <= *workers; worker++ {
-		socket, err := net.Dial("tcp", *address)
-		must(err)
-		must(socket.SetDeadline(start.Add(time.Minute)))
-		c := &connection{ReadWriter: bufio.NewReadWriter(bufio.NewReaderSize(socket, 1<<16), bufio.NewWriterSize(socket, 1<<16)), number: worker}
+		c := dial(worker, start.Add(time.Minute))
 		if strings.HasPrefix(*protocol, "nats") {
 			fmt.Fprintf(c, "CONNECT {\"verbose\":false,\"headers\":true}\r\nSUB inbox.%d 1\r\n", worker)
 		}
