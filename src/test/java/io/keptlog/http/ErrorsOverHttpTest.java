@@ -96,6 +96,12 @@ class ErrorsOverHttpTest {
             root.post(topic + "/inboxes", NAME, "twice").expect(200);
             return root.post(topic + "/inboxes", NAME, "twice");
         });
+        way(ErrorCode.ACCESS_KEY_NAME_ALREADY_EXISTS, "name", () -> {
+            String key = "{'stream': '%s', 'name': '%s'}"
+                    .formatted(stream.replace("/streams/", ""), Client.freshName("key"));
+            root.post("/access-keys", key).expect(200);
+            return root.post("/access-keys", key);
+        });
         way(ErrorCode.METHOD_NOT_ALLOWED, null, () -> root.send("PATCH", "/streams", ""));
         way(ErrorCode.NOT_ACCEPTABLE, null, () -> root.get("/streams", "Accept", "image/png"));
         way(
