@@ -236,6 +236,7 @@ class CommandsTest {
                         "topic",
                         "user",
                         "token",
+                        "access-key",
                         "inbox",
                         "recovery",
                         "profile",

@@ -4,10 +4,12 @@ package io.keptlog.service.groups;
 import static io.keptlog.service.ServiceFixture.id;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.mockito.Mockito.mock;
 
 import io.keptlog.claims.ClaimCoordinator;
 import io.keptlog.claims.ClaimEnvironment;
 import io.keptlog.claims.ClaimRouter;
+import io.keptlog.claims.GroupActions;
 import io.keptlog.claims.Now;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
@@ -55,6 +57,7 @@ class QueueServiceTest {
 
     private final ServiceFixture fixture = new ServiceFixture();
     private final WaitingClients readers = new WaitingClients(1_000, 1_000);
+    private final GroupActions nothingIsMissing = mock(GroupActions.class);
     private volatile int brokenPartition = -1;
     private FileOffsetStore offsets;
     private GroupService groups;
@@ -76,7 +79,7 @@ class QueueServiceTest {
                 new ClaimCoordinator(new ClaimEnvironment(
                         fixture.catalogStore,
                         new DurabilityStrategies(new ReplicatedStrategy(), new PersistedStrategy()),
-                        () -> null,
+                        () -> nothingIsMissing,
                         Now.of(InstantSource.system()),
                         ThreadLocalRandom::current,
                         "boot",
