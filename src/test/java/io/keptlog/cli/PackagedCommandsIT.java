@@ -39,6 +39,7 @@ class PackagedCommandsIT {
             new Case("explain", "keptlog explain shop orders", "power loss"),
             new Case("user", "keptlog user list", "root"),
             new Case("token", "keptlog token create laptop > token && keptlog token list", "laptop"),
+            new Case("access-key", "keptlog access-key create shop web", "AWS_SECRET_ACCESS_KEY="),
             new Case("profile", "keptlog profile create local --url $KEPTLOG_CLIENT_URL --token-file token", "local"),
             new Case("recovery", "keptlog recovery list -o json", "[]"),
             new Case("completion", "keptlog completion bash", "complete "),
