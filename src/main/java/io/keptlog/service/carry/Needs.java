@@ -49,13 +49,13 @@ public final class Needs {
         return topic;
     }
 
-    /** The reply ends behind {@code fromOffset}, which must be below {@code toOffset}. */
+    /** The reply ends behind {@code fromOffset}, unless the range is empty. */
     Unfinished of(PartitionSpec partition, GroupEntry group, long fromOffset, long toOffset) {
         var deadline = Deadline.inMillis(ASKING_MAX_MILLIS);
         var call = new ClaimCall.ListUnfinished(fromOffset, toOffset);
         do {
             Unfinished reply = router.call(partition, group.id(), call, Deadline.inMillis(ASKING_MAX_MILLIS));
-            if (reply.endOffset() > fromOffset) {
+            if (reply.endOffset() > fromOffset || fromOffset >= toOffset) {
                 return reply;
             }
         } while (!deadline.passed());
