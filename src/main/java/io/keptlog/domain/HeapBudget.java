@@ -34,7 +34,7 @@ public record HeapBudget(long heapBytes, boolean broker) {
         UNREAD_MESSAGES(3, 6),
         /** The cache of inflated blocks. */
         INFLATED_BLOCKS(1, 1),
-        /** The newest frames of a broker's partitions. */
+        /** The frames of a broker's partitions that were last written or read. */
         RECENT_FRAMES(0, 6),
         /** Entries that arrive from bookies. */
         ARRIVING_ENTRIES(0, 6),

@@ -43,7 +43,7 @@ final class LedgerReader implements AutoCloseable {
     private final GapListener gaps;
     private final EntryReader reader;
     private final OffsetLocator locator;
-    private final TailCache recent;
+    private final FrameCache recent;
     private final SharedBytes.Share unread;
     private final InflatedBlocks inflated;
     private final Map<Long, End> ends = new ConcurrentHashMap<>();
@@ -88,7 +88,7 @@ final class LedgerReader implements AutoCloseable {
         this.gaps = gaps;
         this.surviving = new SurvivingEntries(reader);
         this.locator = new OffsetLocator(surviving, memory.recent());
-        this.recent = new TailCache(memory.recent());
+        this.recent = new FrameCache(memory.recent());
         this.unread = memory.unread().share();
         this.inflated = memory.inflated();
         NavigableMap<Long, Long> ledgers = entries.get();
@@ -243,13 +243,25 @@ final class LedgerReader implements AutoCloseable {
                     if (frame.baseOffset() < visibleEnd) {
                         slice.add(frame);
                     }
-                    return slice.full() ? 0 : 1 + slice.bytesLeft() / frame.originalLengthBytes();
+                    if (!slice.full()) {
+                        return slice.framesWantedLike(frame);
+                    }
+                    prepareNextRead(frame, slice.nextOffset());
+                    return 0;
                 });
                 if (!slice.full()) {
                     slice.skipTo(Math.min(reached, visibleEnd));
                 }
             }
         }
+    }
+
+    /** The next read of a backlog begins where this one has ended, so it must neither fetch the same frame again nor search for the next. */
+    private void prepareNextRead(StoredFrame last, long nextOffset) {
+        if (nextOffset < last.endOffset()) {
+            recent.addPartlyRead(last);
+        }
+        locator.rememberEnd(last);
     }
 
     /**

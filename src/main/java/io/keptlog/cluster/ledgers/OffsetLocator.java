@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -26,13 +25,13 @@ final class OffsetLocator {
     private static final int REMEMBER_EVERY = 64;
 
     private final SurvivingEntries entries;
-    private final ReadMemory.FrameMemory memory;
     private final Map<Long, Start> starts = new ConcurrentHashMap<>();
-    private final ConcurrentSkipListMap<Long, EntryPosition> positions = new ConcurrentSkipListMap<>();
+    private final OffsetCache<EntryPosition> positions;
 
     OffsetLocator(SurvivingEntries entries, ReadMemory.FrameMemory memory) {
-        this.memory = memory;
         this.entries = entries;
+        this.positions = new OffsetCache<>(
+                position -> 1, () -> Math.min(POSITIONS_MAX, memory.bytesForEach() / FRAME_BYTES_PER_POSITION));
     }
 
     /** Where an entry begins. */
@@ -51,22 +50,21 @@ final class OffsetLocator {
 
     /** Spares the search for a reader that goes on behind this frame. The entry after it need not exist. */
     void rememberEnd(StoredFrame frame) {
-        positions.putIfAbsent(
-                frame.endOffset(),
-                new EntryPosition(frame.position().ledgerId(), frame.position().entryId() + 1));
-        trim();
+        Map.Entry<Long, EntryPosition> known = positions.floor(frame.endOffset());
+        if (known == null || known.getKey() != frame.endOffset()) {
+            positions.put(
+                    frame.endOffset(),
+                    new EntryPosition(
+                            frame.position().ledgerId(), frame.position().entryId() + 1));
+        }
     }
 
     private void remember(StoredFrame frame) {
         positions.put(frame.baseOffset(), frame.position());
-        trim();
     }
 
     void trim() {
-        long max = Math.min(POSITIONS_MAX, memory.bytesForEach() / FRAME_BYTES_PER_POSITION);
-        while (positions.size() > max) {
-            positions.pollFirstEntry();
-        }
+        positions.trim();
     }
 
     /** Where the first surviving entry of a ledger begins; null if all are lost. */
@@ -83,13 +81,13 @@ final class OffsetLocator {
 
     /** Forgets what is deleted. */
     void forgetBefore(long offset, NavigableMap<Long, Long> ledgers) {
-        positions.headMap(offset).clear();
+        positions.removeBefore(offset);
         starts.keySet().retainAll(ledgers.keySet());
     }
 
     /** The newest entry whose base offset is at most the offset, or the partition's first entry. */
     EntryPosition atOrBefore(long offset, NavigableMap<Long, Long> ledgers, Deadline deadline) {
-        Map.Entry<Long, EntryPosition> below = positions.floorEntry(offset);
+        Map.Entry<Long, EntryPosition> below = positions.floor(offset);
         if (below != null && below.getKey() == offset) {
             EntryPosition exact = below.getValue();
             if (ledgers.getOrDefault(exact.ledgerId(), 0L) > exact.entryId()) {
@@ -102,7 +100,7 @@ final class OffsetLocator {
         if (below != null && below.getValue().ledgerId() == ledgerId) {
             low = below.getValue().entryId();
         }
-        Map.Entry<Long, EntryPosition> above = positions.higherEntry(offset);
+        Map.Entry<Long, EntryPosition> above = positions.higher(offset);
         if (above != null && above.getValue().ledgerId() == ledgerId) {
             high = Math.min(high, above.getValue().entryId() - 1);
         }

@@ -10,13 +10,13 @@ import io.keptlog.storage.frame.InflatedBlocks;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * The part of a broker's heap that is there for reading: the newest frames of its partitions, entries that arrive from bookies, and messages whose readers have
+ * The part of a broker's heap that is there for reading: the cached frames of its partitions, entries that arrive from bookies, and messages whose readers have
  * not taken them yet.
  *
  * @param recent see {@link LedgerReader}
  */
 public record ReadMemory(FrameMemory recent, SharedBytes arriving, SharedBytes unread, InflatedBlocks inflated) {
-    /** The newest frames that a partition keeps in memory for readers at its end; less if many partitions share the memory. */
+    /** The most that a partition keeps in its {@link FrameCache}; less if many partitions share the memory. */
     private static final long RECENT_FRAMES_MAX_BYTES = 4L << 20;
 
     static ReadMemory of(long bytesForEach) {

@@ -51,8 +51,11 @@ final class SliceBuilder {
         return count >= maxMessages || (count > 0 && (bytes >= maxBytes || outOfMemory || beforeGap));
     }
 
-    long bytesLeft() {
-        return Math.max(0, maxBytes - bytes);
+    /** How many more frames of this size would fill the slice. */
+    long framesWantedLike(StoredFrame frame) {
+        return Math.min(
+                1 + Math.max(0, maxBytes - bytes) / frame.originalLengthBytes(),
+                Math.ceilDiv(maxMessages - count, Math.max(1, frame.endOffset() - frame.baseOffset())));
     }
 
     /** Takes what fits from a frame that holds {@link #nextOffset}, or follows a gap that holds it. */

@@ -281,7 +281,8 @@ class LedgerLogTest {
         try (LedgerLog log = broker.create(storage, LedgerFixture.newSpec(Durability.PERSISTED), POLICY)) {
             append(log, "first");
             Appended second = append(log, "second");
-            append(log, "x".repeat(100_000));
+            append(log, "x".repeat(60_000));
+            append(log, "y".repeat(60_000));
             // From now on, the ledger cannot be opened for reading.
             broker.client.deleteLedger(log.ledgers().getLast().ledgerId()).get();
 

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.cluster.ledgers;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.keptlog.cluster.LocalCluster;
+import io.keptlog.cluster.dev.FreePorts;
+import io.keptlog.domain.Durability;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.QuorumPolicy;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+@Tag("long")
+class BacklogReadsTest {
+    private static final QuorumPolicy ONE_COPY = new QuorumPolicy(1, 1, 1);
+    /** Enough for a few of the test's frames, and for fewer positions than the reader passes. */
+    private static final long MEMORY_BYTES = 32 << 10;
+
+    private final int adminPort = FreePorts.next();
+
+    @TempDir
+    Path directory;
+
+    BacklogReadsTest() throws IOException {}
+
+    @ParameterizedTest
+    @CsvSource({"10, 70", "700, 1"})
+    void aReaderInSmallStepsFetchesEachEntryAboutOnce(int entries, int messagesInEach) throws Exception {
+        try (var cluster = new LocalCluster(directory, 0)) {
+            cluster.addBookie("127.0.0.1", Map.of("httpServerPort", Integer.toString(adminPort)));
+            try (var broker = new LedgerFixture(cluster)) {
+                broker.awaitWritableBookies(1);
+                PartitionSpec spec = LedgerFixture.newSpec(Durability.REPLICATED);
+                var sent = new ArrayList<String>();
+                try (LedgerLog log = broker.create(spec, ONE_COPY)) {
+                    for (int entry = 0; entry < entries; entry++) {
+                        String[] batch = IntStream.range(sent.size(), sent.size() + messagesInEach)
+                                .mapToObj(Integer::toString)
+                                .toArray(String[]::new);
+                        sent.addAll(List.of(batch));
+                        LedgerFixture.append(log, batch);
+                    }
+                }
+                try (OwnedLog log = broker.storage(ReadMemory.of(MEMORY_BYTES)).openLog(spec, ONE_COPY)) {
+                    long before = entriesRead();
+                    assertThat(LedgerFixture.readAll(log, 0)).isEqualTo(sent);
+                    assertThat(entriesRead() - before).isBetween(entries - 2L, entries + 20L);
+                }
+            }
+        }
+    }
+
+    private long entriesRead() throws IOException {
+        try (InputStream metrics =
+                URI.create("http://127.0.0.1:" + adminPort + "/metrics").toURL().openStream()) {
+            return new String(metrics.readAllBytes(), StandardCharsets.UTF_8)
+                    .lines()
+                    .filter(line -> line.startsWith("bookkeeper_server_READ_ENTRY_count"))
+                    .mapToLong(line -> Long.parseLong(line.substring(line.lastIndexOf(' ') + 1)))
+                    .sum();
+        }
+    }
+}
