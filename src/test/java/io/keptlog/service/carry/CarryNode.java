@@ -14,6 +14,7 @@ import io.keptlog.domain.Identifier;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.ServiceObserver;
+import io.keptlog.domain.StoreObserver;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.Permissions;
 import io.keptlog.domain.catalog.TopicEntry;
@@ -52,8 +53,16 @@ import io.keptlog.service.retention.RetentionService;
 import io.keptlog.service.send.ProduceService;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.StoreNode;
+import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.SimulatedFiles;
+import io.keptlog.storage.journal.FileRecoveryReports;
+import io.keptlog.storage.journal.Journal.JournalEnvironment;
 import io.keptlog.storage.log.LogSettings;
+import io.keptlog.storage.log.format.CleanShutdownFile;
+import io.keptlog.storage.tools.RepairPlan;
+import io.keptlog.storage.tools.RepairPlanner;
+import io.keptlog.storage.tools.Repairer;
+import java.io.IOException;
 import java.lang.foreign.ValueLayout;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -200,6 +209,20 @@ final class CarryNode implements AutoCloseable {
     void kill() {
         disk = disk.processKill();
         store.close();
+        start();
+    }
+
+    /** Kills the server, repairs the log as the command does, and starts the server again. */
+    void repair(PartitionSpec spec, RepairPlan.Mode mode) throws IOException {
+        disk = disk.processKill();
+        store.close();
+        var journals = new JournalEnvironment(Thread.ofPlatform().daemon().factory(), clock, StoreObserver.NONE);
+        try (DataDirectory held = DataDirectory.open(disk, DATA, clock);
+                FileRecoveryReports reports = FileRecoveryReports.open(held, journals)) {
+            var clean = CleanShutdownFile.read(disk, DATA).end(spec.ref(), spec.incarnation());
+            var unused = new Repairer(disk, held.root(), reports, clock)
+                    .apply(RepairPlanner.plan(disk, DATA, spec, clean, mode));
+        }
         start();
     }
 

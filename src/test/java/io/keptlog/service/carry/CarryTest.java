@@ -24,6 +24,7 @@ import io.keptlog.storage.Archive;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.log.format.PartitionPaths;
+import io.keptlog.storage.tools.RepairPlan;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.reflect.Proxy;
@@ -38,6 +39,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A job that waits keeps only itself. */
@@ -112,6 +114,39 @@ class CarryTest {
 
         node.cleanUp();
         assertThat(node.carriedBytes()).isLessThan(256);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {400, -400})
+    void aWrongClockLosesNoWaitingJobOfAGroup(int daysAhead) {
+        node = new CarryNode(1, 3_000_000, LIMIT_BYTES);
+        node.group(GROUP);
+        Message dead = deadLetter("anna");
+        Message carriedBefore = reminder(MONTH);
+        traffic();
+        Message notYetCarried = reminder(MONTH);
+
+        long rightMillis = node.wallMillis;
+        node.wallMillis = rightMillis + Duration.ofDays(daysAhead).toMillis();
+        send(100);
+        for (int round = 0; round < 3; round++) {
+            node.passes(Duration.ofSeconds(5));
+            node.cleanUp();
+        }
+        node.kill();
+        node.cleanUp();
+        node.wallMillis = rightMillis + 15_000;
+
+        var done = new ArrayList<>(node.work(GROUP));
+        assertThat(done).as("a clock that is ahead makes jobs due").hasSize(daysAhead > 0 ? 102 : 100);
+        traffic();
+        assertThat(node.first()).isGreaterThan(notYetCarried.offset());
+        node.passes(MONTH);
+        node.decide(GROUP, Action.RETRY, JobState.DEAD);
+        node.passes(Duration.ofSeconds(2));
+        done.addAll(node.work(GROUP));
+        assertThat(done).hasSize(103).containsOnlyOnce(dead, carriedBefore, notYetCarried);
+        assertThat(node.progress(GROUP).lost()).isZero();
     }
 
     @Test
@@ -294,6 +329,27 @@ class CarryTest {
         traffic();
         assertThat(node.progress(GROUP).retrying()).isOne();
         assertThat(node.progress(GROUP).lost()).isZero();
+    }
+
+    @ParameterizedTest
+    @EnumSource(RepairPlan.Mode.class)
+    void whatARepairTakesFromACarryLogCountsAsLostAndCarryingGoesOn(RepairPlan.Mode mode) throws IOException {
+        limitedBySize();
+        reminder(MONTH);
+        traffic();
+        Message behindDamage = node.send("other", node.wallMillis + MONTH.toMillis());
+        traffic();
+        damage(node.carryLog(), 0);
+        node.repair(node.carryLog().spec(), mode);
+        Message afterRepair = node.send("later", node.wallMillis + MONTH.toMillis());
+        traffic();
+        assertThat(node.first()).isGreaterThan(afterRepair.offset());
+
+        node.passes(MONTH);
+        List<Message> kept = mode == RepairPlan.Mode.CUT ? List.of(afterRepair) : List.of(behindDamage, afterRepair);
+        assertThat(node.work(GROUP)).isEqualTo(kept);
+        assertThat(node.progress(GROUP).lost()).isEqualTo(3 - kept.size());
+        assertThat(node.progress(GROUP).hindrance()).isNull();
     }
 
     @Test
