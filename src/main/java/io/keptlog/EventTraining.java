@@ -19,37 +19,48 @@ final class EventTraining {
     private static final int BURST_EVENTS = 3_000;
     private static final int ROUNDS_PER_BURST = 50;
     private static final int KEYS = 100;
+    private static final int MANY_PARTITIONS = 16;
+    /** Sent without waiting, these share a request across partitions. */
+    private static final int FEW_EVENTS = 30;
 
     private EventTraining() {}
 
-    @SuppressWarnings("try") // The worker only has to run.
     static void run(String url, String token, Duration length) throws InterruptedException, TimeoutException {
-        var handled = new Semaphore(0);
         try (var client = KeptlogClient.builder().urls(url).token(token).build()) {
             client.admin().createStream(NAME);
-            client.admin().createTopic(NAME, NAME, 1, Map.of("durability", "persisted"));
-            Reader reader = client.newReader(NAME, NAME).build();
-            try (Producer producer = client.newProducer().build();
-                    Worker worker = client.newWorker(NAME, NAME, NAME).start(event -> handled.release())) {
-                long end = System.nanoTime() + length.toNanos();
-                for (int round = 0; System.nanoTime() - end < 0; round++) {
-                    int events = round % ROUNDS_PER_BURST == 0 ? BURST_EVENTS : 1;
-                    send(producer, events, round % 3 == 0);
-                    read(reader, events);
-                    if (!handled.tryAcquire(events, WAIT_MAX.toNanos(), TimeUnit.NANOSECONDS)) {
-                        throw new TimeoutException("The worker did not get its events.");
-                    }
+            client.admin().createTopic(NAME, "one", 1, Map.of("durability", "persisted"));
+            client.admin().createTopic(NAME, "many", MANY_PARTITIONS, Map.of("durability", "replicated"));
+            use(client, "one", 1, length.dividedBy(2));
+            use(client, "many", FEW_EVENTS, length.dividedBy(2));
+        }
+    }
+
+    /** @param usualEvents how many are sent at once between the bursts */
+    @SuppressWarnings("try") // The worker only has to run.
+    private static void use(KeptlogClient client, String topic, int usualEvents, Duration length)
+            throws InterruptedException, TimeoutException {
+        var handled = new Semaphore(0);
+        Reader reader = client.newReader(NAME, topic).build();
+        try (Producer producer = client.newProducer().build();
+                Worker worker = client.newWorker(NAME, topic, NAME).start(event -> handled.release())) {
+            long end = System.nanoTime() + length.toNanos();
+            for (int round = 0; System.nanoTime() - end < 0; round++) {
+                int events = round % ROUNDS_PER_BURST == 0 ? BURST_EVENTS : usualEvents;
+                send(producer, topic, events, round % 3 != 1);
+                read(reader, events);
+                if (!handled.tryAcquire(events, WAIT_MAX.toNanos(), TimeUnit.NANOSECONDS)) {
+                    throw new TimeoutException("The worker did not get its events.");
                 }
             }
         }
     }
 
-    private static void send(Producer producer, int events, boolean withKeys) {
+    private static void send(Producer producer, String topic, int events, boolean withKeys) {
         Message message = Message.of(new byte[200]);
         for (int i = 1; i < events; i++) {
-            var unused = producer.send(NAME, NAME, withKeys ? message.withKey("key-" + i % KEYS) : message);
+            var unused = producer.send(NAME, topic, withKeys ? message.withKey("key-" + i % KEYS) : message);
         }
-        producer.send(NAME, NAME, message).join();
+        producer.send(NAME, topic, message).join();
     }
 
     private static void read(Reader reader, int events) throws TimeoutException {
