@@ -174,15 +174,15 @@ def compile_loads(jar: str, kafka: str, directory: str) -> str:
     return class_path
 
 
-def as_packaged(jar: str, directory: str) -> str:
+def as_packaged(jar: str, directory: str, cluster: bool = False) -> str:
     """Returns the jar as the packages and the image have it: unpacked, and with a trained cache."""
     home = pathlib.Path(directory, "server")
     subprocess.run([run.JAVA, "-Djarmode=tools", "-jar", jar, "extract", "--destination", str(home)], check=True)
     unpacked = str(home / pathlib.Path(jar).name)
     portable = ["-XX:+UnlockDiagnosticVMOptions", "-XX:-AOTAdapterCaching", "-XX:-AOTStubCaching"]
-    training = [run.JAVA, *portable, f"-XX:AOTCacheOutput={home}/keptlog.aot", "-cp", unpacked, "io.keptlog.TrainingRun", "10", "single"]
+    training = [run.JAVA, *portable, f"-XX:AOTCacheOutput={home}/keptlog.aot", "-cp", unpacked, "io.keptlog.TrainingRun", "10"]
     with open(TARGET / "bench-training.log", "wb") as log:
-        subprocess.run(training, cwd=home, stdout=log, stderr=log, check=True)
+        subprocess.run(training if cluster else [*training, "single"], cwd=home, stdout=log, stderr=log, check=True)
     return unpacked
 
 
@@ -198,7 +198,7 @@ def connect(server: Server, row: Row, options: argparse.Namespace, java: list[st
     """Also stores the backlog for readers and workers."""
     setup = [f"bench.partitions={row.partitions}", f"bench.synced={row.synced}", f"bench.backlog={options.backlog}", *more_setup]
     if row.load in ("read", "work"):
-        with contextlib.closing(Client(server, java, setup + (BATCHES if row.partitions == 1 else BUFFERS))) as filler:
+        with contextlib.closing(Client(server, java, setup + (BATCHES if row.partitions == 1 else WIDE_AT_ONCE))) as filler:
             filler.turn("fill", 0)
     settings = row.kafka_settings + options.kafka_setting if server.name == "kafka" else ["threads=true"] * options.threads
     return Client(server, java, setup + settings)
@@ -246,6 +246,7 @@ def common_options(description: str | None, rows: list[str]) -> argparse.Argumen
     parser.add_argument("--only", default=",".join(rows), help="some of the rows " + ", ".join(rows))
     parser.add_argument("--side", choices=["keptlog", "kafka"], help="only this one")
     parser.add_argument("--jar", default=str(TARGET / "keptlog.jar"))
+    parser.add_argument("--packaged", action="store_true", help="give Keptlog's server the ahead-of-time cache of its packages")
     parser.add_argument("--warm-up", type=int, default=15, help="seconds of load before the turns")
     parser.add_argument("--seconds", type=int, default=2, help="of each turn")
     parser.add_argument("--rounds", type=int, default=5)
@@ -273,7 +274,6 @@ def client_command(options: argparse.Namespace, kafka: str, directory: str) -> l
 
 def main() -> None:
     parser = common_options(__doc__, list(ROWS))
-    parser.add_argument("--packaged", action="store_true", help="give Keptlog's server the ahead-of-time cache of its packages")
     parser.add_argument("--first", type=int, default=15, help="seconds of the first figure, before the warm-up")
     options = parser.parse_args()
     if options.only in ("one", "many"):

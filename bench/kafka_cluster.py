@@ -104,6 +104,8 @@ def main() -> None:
     table = list(kafka.TABLE_HEAD)
     with tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as stack:
         java = kafka.client_command(options, class_path, directory)
+        if options.packaged:
+            options.jar = kafka.as_packaged(options.jar, directory, cluster=True)
         servers = [start_keptlog(stack, options) if side == "keptlog" else start_kafka(stack, class_path) for side in kafka.sides(options)]
         print(*table, sep="\n")
         # The rows keep their order, because the last one leaves a broker dead.
