@@ -165,6 +165,13 @@ public record EventAttributes(
         if (to - from > MAX_BYTES + RecordLayout.ATTRIBUTE_PREFIX_BYTES + Long.BYTES) {
             throw tooLong();
         }
+        int keyFrom = from + RecordLayout.ATTRIBUTE_PREFIX_BYTES;
+        // Most events that have attributes have only a key, which needs no parsing.
+        if (keyFrom <= to
+                && body[from] == RecordLayout.ATTRIBUTE_KEY
+                && ByteBuffer.wrap(body).order(ByteOrder.LITTLE_ENDIAN).getChar(from + 1) == to - keyFrom) {
+            return NONE.withKey(Arrays.copyOfRange(body, keyFrom, to));
+        }
         byte[] sent = Arrays.copyOfRange(body, from, to);
         EventAttributes parsed = parse(sent);
         if (parsed == null || parsed.deliverAtMillis < 0 || !Arrays.equals(parsed.encode(), sent)) {

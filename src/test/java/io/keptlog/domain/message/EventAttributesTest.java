@@ -4,6 +4,7 @@ package io.keptlog.domain.message;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.primitives.Bytes;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.message.EventAttributes.Header;
 import io.keptlog.http.codec.StoredMessage;
@@ -66,6 +67,18 @@ class EventAttributesTest {
             assertThat(reader.attributes().deliverAtMillis()).isEqualTo(millis);
             assertThat(reader.key()).isEqualTo(others.key());
             assertThat(reader.attributes().contentType()).isEqualTo(others.contentType());
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1, 256, EventAttributes.VALUE_MAX_BYTES})
+    void aSentKeyIsReadAloneAndBeforeOtherAttributesButNotCutOff(int length) {
+        var onlyKey = EventAttributes.NONE.withKey("k".repeat(length).getBytes(UTF_8));
+        for (EventAttributes sent : List.of(onlyKey, onlyKey.withContentType("text/plain"))) {
+            byte[] body = Bytes.concat(new byte[5], sent.encode(), new byte[5]);
+            assertThat(EventAttributes.ofSent(body, 5, body.length - 5).encode())
+                    .isEqualTo(sent.encode());
+            Refusal.expect(ErrorCode.INVALID_FORMAT, () -> EventAttributes.ofSent(body, 5, body.length - 6));
         }
     }
 

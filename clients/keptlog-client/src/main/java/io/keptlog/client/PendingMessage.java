@@ -22,6 +22,10 @@ final class PendingMessage {
     /** For a record with an idempotency key: see {@link JsonEvents#fingerprint}. */
     final long fingerprint;
 
+    // A full buffer does not fit the processor's caches, so the queue's bookkeeping must not touch the arrays.
+    private final int bodyBytes;
+    private final int bufferBytes;
+
     PendingMessage(Message message, long deadlineNanos) {
         this.deadlineNanos = deadlineNanos;
         this.idempotencyKey = message.idempotencyKey();
@@ -31,14 +35,16 @@ final class PendingMessage {
         this.bytes = record != null ? record : JsonEvents.of(message);
         this.jsonTail = isRecord && idempotencyKey != null ? JsonEvents.tail(message) : null;
         this.fingerprint = jsonTail == null ? 0 : JsonEvents.fingerprint(message.payload(), jsonTail);
+        this.bodyBytes = bytes.length;
+        this.bufferBytes = bytes.length + (jsonTail == null ? 0 : jsonTail.length) + OVERHEAD_BYTES;
     }
 
     /** Its part of a request's body. */
     int bodyBytes() {
-        return bytes.length;
+        return bodyBytes;
     }
 
     int bufferBytes() {
-        return bytes.length + (jsonTail == null ? 0 : jsonTail.length) + OVERHEAD_BYTES;
+        return bufferBytes;
     }
 }
