@@ -21,9 +21,9 @@ import io.keptlog.storage.log.format.OffsetIndex;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
+import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Semaphore;
 import java.util.zip.CRC32C;
@@ -206,15 +206,9 @@ final class LogReader {
         }
         int skip = (int) (expected - header.baseOffset());
         int wanted = Math.min(header.count() - skip, maxMessages - count);
-        boolean smallPart = header.bodyLength() >= Blocks.FRAME_MIN_BYTES && wanted <= header.count() / 2;
-        Blocks blocks = smallPart ? verifiedFrames.find(header) : null;
-        if (blocks != null) {
+        if (header.bodyLength() >= Blocks.FRAME_MIN_BYTES && wanted < header.count()) {
+            Blocks blocks = verifyPart(body, bodyPosition, header, pages, skip, wanted);
             int first = skip / blocks.recordsEach();
-            int last = (skip + wanted - 1) / blocks.recordsEach();
-            pages.require(bodyPosition + blocks.starts()[first], blocks.starts()[last + 1] - blocks.starts()[first]);
-            for (int block = first; block <= last; block++) {
-                verify(blocks.bytes(body, block), blocks.checksums()[block], header);
-            }
             takePart(body, header, header.count(), skip, first * blocks.recordsEach(), blocks.starts()[first]);
             return;
         }
@@ -225,9 +219,29 @@ final class LogReader {
             return;
         }
         takePart(body, header, header.count(), skip, 0, 0);
-        if (smallPart) {
-            verifiedFrames.add(blocks(body, header));
+    }
+
+    /** Verifies at least the wanted records of a large frame. */
+    private Blocks verifyPart(
+            MemorySegment body, long bodyPosition, FrameHeader header, ColdReads.Pages pages, int skip, int wanted)
+            throws DamagedException, IOException {
+        Blocks known = verifiedFrames.find(header);
+        if (known != null) {
+            int first = skip / known.recordsEach();
+            int end = Math.ceilDiv(skip + wanted, known.recordsEach());
+            MemorySegment part = known.bytes(body, first, end);
+            pages.require(bodyPosition + known.starts()[first], part.byteSize());
+            verify(part, known.checksums()[end], header, stored -> known.continueChecksum(first, stored));
+            return known;
         }
+        int recordsEach =
+                Math.ceilDiv(header.count(), Math.min(Blocks.COUNT_MAX, header.bodyLength() / Blocks.MIN_BYTES));
+        int places = Math.ceilDiv(header.count(), recordsEach) + 1;
+        var blocks = new Blocks(header, recordsEach, new int[places], new int[places]);
+        pages.require(bodyPosition, header.bodyLength());
+        verify(body, header.bodyCrc(), header, stored -> divide(stored, blocks));
+        verifiedFrames.add(blocks);
+        return blocks;
     }
 
     /** The first read of a compressed frame verifies all of it. Later ones verify only the blocks that they take. */
@@ -287,14 +301,31 @@ final class LogReader {
         }
     }
 
+    private interface Checksum {
+        int of(MemorySegment stored) throws DamagedException;
+    }
+
     private void verify(MemorySegment stored, int expectedChecksum, FrameHeader header) throws DamagedException {
-        if (checksum(stored) != expectedChecksum) {
-            throw new DamagedException(
-                    Math.max(expected, header.baseOffset()),
-                    header.endOffset(),
-                    "the checksum of a frame is wrong",
-                    null);
+        verify(stored, expectedChecksum, header, LogReader::checksum);
+    }
+
+    private void verify(MemorySegment stored, int expectedChecksum, FrameHeader header, Checksum checksum)
+            throws DamagedException {
+        boolean hasTurn = takeTurn(stored.byteSize());
+        try {
+            readPages(stored);
+            if (checksum.of(stored) != expectedChecksum) {
+                throw damaged(header, "the checksum of a frame is wrong");
+            }
+        } finally {
+            if (hasTurn) {
+                longReads.release();
+            }
         }
+    }
+
+    private DamagedException damaged(FrameHeader header, String reason) {
+        return new DamagedException(Math.max(expected, header.baseOffset()), header.endOffset(), reason, null);
     }
 
     /** Long reads take turns, so that some carriers of virtual threads stay free for everybody else. */
@@ -304,33 +335,27 @@ final class LogReader {
                 && Deadline.inMillis(READ_TURN_MAX_MILLIS).tryAcquire(longReads);
     }
 
-    private int checksum(MemorySegment stored) {
-        boolean hasTurn = takeTurn(stored.byteSize());
-        try {
-            readPages(stored);
-            var crc = new CRC32C();
-            crc.update(stored.asByteBuffer());
-            return (int) crc.getValue();
-        } finally {
-            if (hasTurn) {
-                longReads.release();
-            }
-        }
+    private static int checksum(MemorySegment stored) {
+        var crc = new CRC32C();
+        crc.update(stored.asByteBuffer());
+        return (int) crc.getValue();
     }
 
-    /** Divides a body that was just verified. */
-    private Blocks blocks(MemorySegment body, FrameHeader header) throws DamagedException {
-        int recordsEach =
-                Math.ceilDiv(header.count(), Math.min(Blocks.COUNT_MAX, header.bodyLength() / Blocks.MIN_BYTES));
-        int blockCount = Math.ceilDiv(header.count(), recordsEach);
-        var blocks = new Blocks(header, recordsEach, new int[blockCount + 1], new int[blockCount]);
+    /** Fills in the blocks of a body, and returns the checksum of its records. */
+    private int divide(MemorySegment body, Blocks blocks) throws DamagedException {
+        var crc = new CRC32C();
+        ByteBuffer rest = body.asByteBuffer();
         int at = 0;
-        for (int record = 0; record < header.count(); record++) {
-            at += (int) recordLength(body, at, header);
-            blocks.starts()[record / recordsEach + 1] = at;
+        int record = 0;
+        for (int block = 1; block < blocks.starts().length; block++) {
+            for (int end = Math.min(blocks.header().count(), record + blocks.recordsEach()); record < end; record++) {
+                at += (int) recordLength(body, at, blocks.header());
+            }
+            crc.update(rest.limit(at));
+            blocks.starts()[block] = at;
+            blocks.checksums()[block] = (int) crc.getValue();
         }
-        Arrays.setAll(blocks.checksums(), block -> checksum(blocks.bytes(body, block)));
-        return blocks;
+        return (int) crc.getValue();
     }
 
     /**
@@ -370,15 +395,14 @@ final class LogReader {
         }
     }
 
-    /** A length that does not fit was written that way, because the checksum was right. It must not be followed either. */
-    private static long recordLength(MemorySegment body, long at, FrameHeader header) throws DamagedException {
+    /** A length that does not fit is never followed, even if the checksum is right. */
+    private long recordLength(MemorySegment body, long at, FrameHeader header) throws DamagedException {
         long left = body.byteSize() - at;
         long length = left < RecordLayout.HEADER_BYTES
                 ? -1
                 : Integer.toUnsignedLong(body.get(RecordLayout.U32, at + RecordLayout.LENGTH));
         if (length < RecordLayout.HEADER_BYTES || length > left) {
-            throw new DamagedException(
-                    header.baseOffset(), header.endOffset(), "its records do not fill their frame", null);
+            throw damaged(header, "its records do not fill their frame");
         }
         return length;
     }

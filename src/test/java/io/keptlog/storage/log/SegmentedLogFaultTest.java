@@ -43,6 +43,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a log does when its disk is slow, full or broken, and in which order it calls it. */
 class SegmentedLogFaultTest {
@@ -480,5 +481,17 @@ class SegmentedLogFaultTest {
         }
         TestLogs.refused(ErrorCode.PARTITION_DAMAGED, () -> log.read(500, 1, 1 << 20, Visibility.TOPIC));
         TestLogs.refused(ErrorCode.PARTITION_DAMAGED, () -> log.read(480, 21, 1 << 20, Visibility.TOPIC));
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 3, 100})
+    void theFirstReadOfAPartFindsDamageInALengthOrAPayloadElsewhereInTheBatch(int byteOfRecord) throws Exception {
+        PartitionLog log = fixture.create(REPLICATED);
+        log.append(TestBatches.batch(1003, 256), TestLogs.soon());
+        try (var opened = FileLayer.system().open(fixture.segment(log, 0), FileLayer.Mode.READ_WRITE)) {
+            opened.write(MemorySegment.ofArray(new byte[] {1}), 4096 + 96 + 1002 * (44 + 256) + byteOfRecord);
+        }
+
+        TestLogs.refused(ErrorCode.PARTITION_DAMAGED, () -> log.read(7, 1, 1 << 20, Visibility.TOPIC));
     }
 }
