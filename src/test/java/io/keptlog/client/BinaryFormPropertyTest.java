@@ -270,24 +270,24 @@ class BinaryFormPropertyTest {
     private MessageBatch store(byte[] body, Split split) {
         var builder = new BatchBuilder(new BufferPool(), body.length);
         var sink = new EventSink() {
-            Integer checksum;
+            boolean isRecord;
 
             @Override
-            public void nextChecked(int sent) {
-                checksum = sent;
+            public void nextIsRecord() {
+                isRecord = true;
             }
 
             @Override
             public void add(EventAttributes attributes, byte[] payload, int from, int length, long high, long low) {
-                int position = builder.bodyLength();
+                if (isRecord) {
+                    isRecord = false;
+                    builder.addSent(payload, from - Records.HEADER_BYTES, 7);
+                    return;
+                }
                 builder.attributes(attributes);
                 builder.begin();
                 builder.payload(payload, from, length);
                 builder.end(high, low, 7);
-                if (checksum != null) {
-                    builder.requireAsSent(position, checksum);
-                }
-                checksum = null;
             }
         };
         var form = new EventForm(split, EventAttributes.NONE, null, null, null, false);

@@ -71,12 +71,7 @@ public final class BatchBuilder implements AutoCloseable {
         if (record >= 0) {
             throw new IllegalStateException("the previous message has not ended");
         }
-        if (count == Limits.MESSAGES_PER_BATCH_MAX) {
-            throw new KeptlogException(
-                    ErrorCode.TOO_MANY_MESSAGES,
-                    "A batch can have at most " + Limits.MESSAGES_PER_BATCH_MAX + " messages.",
-                    "messages");
-        }
+        requireRoomForMessage();
         reserve(RecordLayout.HEADER_BYTES);
         record = end;
         end += RecordLayout.HEADER_BYTES;
@@ -126,12 +121,7 @@ public final class BatchBuilder implements AutoCloseable {
         if (record < 0) {
             throw new IllegalStateException("no message has begun");
         }
-        if (end - payloadBase + (long) length > Limits.PAYLOAD_MAX_BYTES) {
-            throw new KeptlogException(
-                    ErrorCode.TOO_BIG_MESSAGE_PAYLOAD,
-                    "The payload can have at most " + Limits.PAYLOAD_MAX_BYTES + " bytes.",
-                    "payload");
-        }
+        requirePayloadFits(end - payloadBase + (long) length);
         reserve(length);
         System.arraycopy(source, offset, bytes, end, length);
         end += length;
@@ -158,32 +148,57 @@ public final class BatchBuilder implements AutoCloseable {
                 bytes,
                 record + RecordLayout.HEADERS_FORM,
                 headersForm | attributes.length << RecordLayout.ATTRIBUTES_LENGTH_SHIFT);
-        crc.reset();
-        crc.update(bytes, record + RecordLayout.ID_LOW, length - RecordLayout.ID_LOW);
-        LittleEndian.putInt(bytes, record + RecordLayout.CRC, (int) crc.getValue());
+        LittleEndian.putInt(bytes, record + RecordLayout.CRC, checksumOfLast(record));
         count++;
         record = -1;
         completedEnd = end;
     }
 
     /**
-     * Checks that the message which has just ended is, apart from its timestamp, the record that its sender has computed this checksum for. The stored
-     * checksum was computed before, so no change of the bytes can fall between the two.
+     * Adds a record as its sender has encoded it, apart from the timestamp. The copy is checked against the sender's checksum after its own was computed, so
+     * no change of the bytes can fall between the two.
      *
-     * @param position of its record, counted from the first one
-     * @throws KeptlogException CHECKSUM_MISMATCH
+     * @param start of a record with valid lengths and a timestamp of 0
+     * @throws KeptlogException CHECKSUM_MISMATCH, TOO_MANY_MESSAGES, TOO_BIG_MESSAGE_PAYLOAD
      */
-    public void requireAsSent(int position, int checksum) {
-        int start = HEAD_ROOM_BYTES + position;
-        int timestamp = start + RecordLayout.ORIGIN_TIMESTAMP;
-        long stamped = LittleEndian.getLong(bytes, timestamp);
+    public void addSent(byte[] body, int start, long originTimestampMicros) {
+        requireRoomForMessage();
+        requirePayloadFits(LittleEndian.getInt(body, start + RecordLayout.PAYLOAD_LENGTH));
+        int copy = end;
+        int timestamp = copy + RecordLayout.ORIGIN_TIMESTAMP;
+        copy(body, start);
+        LittleEndian.putLong(bytes, timestamp, originTimestampMicros);
+        int stamped = checksumOfLast(copy);
         LittleEndian.putLong(bytes, timestamp, 0);
-        crc.reset();
-        crc.update(bytes, start + RecordLayout.ID_LOW, end - start - RecordLayout.ID_LOW);
-        LittleEndian.putLong(bytes, timestamp, stamped);
-        if ((int) crc.getValue() != checksum) {
+        if (checksumOfLast(copy) != LittleEndian.getInt(bytes, copy + RecordLayout.CRC)) {
             throw new KeptlogException(
                     ErrorCode.CHECKSUM_MISMATCH, "A record no longer matches its checksum in the server's memory.");
+        }
+        LittleEndian.putLong(bytes, timestamp, originTimestampMicros);
+        LittleEndian.putInt(bytes, copy + RecordLayout.CRC, stamped);
+    }
+
+    private int checksumOfLast(int start) {
+        crc.reset();
+        crc.update(bytes, start + RecordLayout.ID_LOW, end - start - RecordLayout.ID_LOW);
+        return (int) crc.getValue();
+    }
+
+    private void requireRoomForMessage() {
+        if (count == Limits.MESSAGES_PER_BATCH_MAX) {
+            throw new KeptlogException(
+                    ErrorCode.TOO_MANY_MESSAGES,
+                    "A batch can have at most " + Limits.MESSAGES_PER_BATCH_MAX + " messages.",
+                    "messages");
+        }
+    }
+
+    private static void requirePayloadFits(long length) {
+        if (length > Limits.PAYLOAD_MAX_BYTES) {
+            throw new KeptlogException(
+                    ErrorCode.TOO_BIG_MESSAGE_PAYLOAD,
+                    "The payload can have at most " + Limits.PAYLOAD_MAX_BYTES + " bytes.",
+                    "payload");
         }
     }
 

@@ -169,7 +169,7 @@ final class EventSplitter {
         new RecordsParser(body, to, id, this::addRecord).parse(from, count);
     }
 
-    private void addRecord(EventAttributes sent, byte[] payload, int from, int length, int checksum) {
+    private void addRecord(EventAttributes sent, byte[] payload, int from, int length) {
         EventAttributes attributes;
         try {
             attributes = sent.with(form.shared());
@@ -177,7 +177,7 @@ final class EventSplitter {
             throw at("events[" + events + "]", new KeptlogException(e.code(), e.reason()));
         }
         if (attributes.equals(sent) && form.keyFrom() == null && !id.isZero()) {
-            sink.nextChecked(checksum);
+            sink.nextIsRecord();
         }
         addParsed(attributes, payload, from, length);
     }

@@ -34,8 +34,8 @@ final class RecordsParser {
     private int attributesTo;
 
     interface Receiver {
-        /** @param checksum of the record as it was sent */
-        void record(EventAttributes attributes, byte[] payload, int from, int length, int checksum);
+
+        void record(EventAttributes attributes, byte[] payload, int from, int length);
     }
 
     /**
@@ -127,7 +127,7 @@ final class RecordsParser {
         }
         id.set(numbers.getLong(at + RecordLayout.ID_HIGH), numbers.getLong(at + RecordLayout.ID_LOW));
         readAttributes(next - (int) attributesLength, next);
-        receiver.record(attributes, body, at + HEADER_BYTES, (int) payloadLength, checksum);
+        receiver.record(attributes, body, at + HEADER_BYTES, (int) payloadLength);
         return next;
     }
 

@@ -68,8 +68,11 @@ public final class EventBatches implements EventSink, AutoCloseable {
 
     private @Nullable ProducerStamp fence;
     private byte @Nullable [] idOfNext;
-    private boolean nextIsChecked;
-    private int checksumOfNext;
+    private boolean nextIsRecord;
+
+    /** Whether the builder has {@link #attributes}. A record brings its own. */
+    private boolean attributesAreEncoded = true;
+
     private long added;
     /** The request's time of delivery for the batch that is being collected; null before its first event. */
     private @Nullable Long deliverAtMillis;
@@ -123,9 +126,8 @@ public final class EventBatches implements EventSink, AutoCloseable {
     }
 
     @Override
-    public void nextChecked(int checksum) {
-        nextIsChecked = request.deliveryTime() == null;
-        checksumOfNext = checksum;
+    public void nextIsRecord() {
+        nextIsRecord = request.deliveryTime() == null;
     }
 
     /** The bytes that an inbox puts before its ids are hashed into stored keys, so they must never change. */
@@ -160,7 +162,7 @@ public final class EventBatches implements EventSink, AutoCloseable {
         int index = builder.count();
         if (changed) {
             requireOneKey(next, index);
-            builder.attributes(next);
+            attributesAreEncoded = false;
             attributes = next;
             replaysDeadLetters |= DeadLetterHeaders.comeFrom(next, topic.name());
             attributesBytes = next.storedLength();
@@ -173,12 +175,11 @@ public final class EventBatches implements EventSink, AutoCloseable {
         }
         places[index] = (long) partition << Integer.SIZE | builder.bodyLength();
         spansPartitions |= partition != partitionAt(0);
-        builder.begin();
-        builder.payload(payload, from, length);
-        builder.end(idHigh, idLow, originMicros);
-        if (nextIsChecked) {
-            nextIsChecked = false;
-            builder.requireAsSent((int) places[index], checksumOfNext);
+        if (nextIsRecord) {
+            nextIsRecord = false;
+            builder.addSent(payload, from - RecordLayout.HEADER_BYTES, originMicros);
+        } else {
+            encode(builder, payload, from, length, idHigh, idLow);
         }
         added++;
         if (idOfNext != null) {
@@ -186,6 +187,16 @@ public final class EventBatches implements EventSink, AutoCloseable {
             idOfNext = null;
             flush(builder);
         }
+    }
+
+    private void encode(BatchBuilder builder, byte[] payload, int from, int length, long idHigh, long idLow) {
+        if (!attributesAreEncoded) {
+            builder.attributes(attributes);
+            attributesAreEncoded = true;
+        }
+        builder.begin();
+        builder.payload(payload, from, length);
+        builder.end(idHigh, idLow, originMicros);
     }
 
     /** A body of lines may be endless, so a delay counts anew for each batch. */

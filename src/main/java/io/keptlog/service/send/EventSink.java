@@ -11,8 +11,8 @@ public interface EventSink {
     /** The next event is stored only if no other was stored with this id. */
     default void nextOnce(byte[] id) {}
 
-    /** The next event was sent as a record with this checksum, and is unchanged since. */
-    default void nextChecked(int checksum) {}
+    /** The next event's payload lies inside a valid record, which has its id and its attributes. */
+    default void nextIsRecord() {}
 
     void add(EventAttributes attributes, byte[] payload, int from, int length, long idHigh, long idLow);
 }
