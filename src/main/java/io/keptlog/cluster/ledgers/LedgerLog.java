@@ -315,14 +315,23 @@ public final class LedgerLog extends OwnedLog {
      */
     public boolean saveHighWaterMark(@Nullable OffsetLedger offsets) {
         HighWaterMark before = savedMark;
-        HighWaterMark now = before.max(reader.lastFrame())
-                .max(HighWaterMark.ofOffsets(offsets == null ? EntryPosition.NONE : offsets.lastConfirmed()));
+        HighWaterMark now = highWaterMark(offsets);
         if (now.equals(before)) {
             return false;
         }
         raiseMark.accept(now);
         savedMark = now;
         return true;
+    }
+
+    public boolean hasUnsavedHighWaterMark(@Nullable OffsetLedger offsets) {
+        return !highWaterMark(offsets).equals(savedMark);
+    }
+
+    private HighWaterMark highWaterMark(@Nullable OffsetLedger offsets) {
+        return savedMark
+                .max(reader.lastFrame())
+                .max(HighWaterMark.ofOffsets(offsets == null ? EntryPosition.NONE : offsets.lastConfirmed()));
     }
 
     /** Ends the open ledger now, or with the next append if one is in flight. Does nothing if the next ledger cannot be created. */

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ownership;
 
+import com.google.common.collect.Iterables;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.PeriodicTask;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CountDownLatch;
+import java.util.stream.Gatherers;
 
 /**
  * Copies the high-water marks of this broker's partitions to the metadata store, on a thread of its own. It writes only those that have moved, and at most 100
@@ -13,6 +16,9 @@ import java.util.concurrent.CountDownLatch;
 final class HighWaterMarkWriter implements AutoCloseable {
     private static final Duration ROUND_PAUSE = Duration.ofSeconds(1);
     private static final Duration WRITE_EVERY = Duration.ofMillis(10);
+
+    /** Writes that arrive together share the syncs and packets of ZooKeeper. */
+    private static final int WRITES_AT_ONCE = 32;
 
     private final PartitionOwnership ownership;
     private final CountDownLatch stopped = new CountDownLatch(1);
@@ -27,9 +33,15 @@ final class HighWaterMarkWriter implements AutoCloseable {
     }
 
     private void round() {
-        for (OwnedPartition partition : ownership.open()) {
-            var nextWrite = Deadline.in(WRITE_EVERY);
-            if (partition.saveHighWaterMark() && nextWrite.await(stopped)) {
+        Iterable<OwnedPartition> moved = Iterables.filter(ownership.open(), OwnedPartition::hasUnsavedHighWaterMark);
+        for (List<OwnedPartition> some : Iterables.partition(moved, WRITES_AT_ONCE)) {
+            long begunNanos = System.nanoTime();
+            // Each request to the metadata store has a deadline, which limits this wait.
+            long writes = some.stream()
+                    .gather(Gatherers.mapConcurrent(WRITES_AT_ONCE, OwnedPartition::saveHighWaterMark))
+                    .filter(Boolean::booleanValue)
+                    .count();
+            if (new Deadline(begunNanos + writes * WRITE_EVERY.toNanos()).await(stopped)) {
                 return;
             }
         }

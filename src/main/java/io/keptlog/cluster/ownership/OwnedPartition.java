@@ -88,6 +88,10 @@ public final class OwnedPartition {
         }
     }
 
+    boolean hasUnsavedHighWaterMark() {
+        return log instanceof LedgerLog writable && writable.hasUnsavedHighWaterMark(offsets);
+    }
+
     /** Refuses new messages and offsets. Returns whether those in flight were answered in time. */
     boolean drain(Deadline deadline) {
         LedgerLog writable = writableLog();
