@@ -2,50 +2,62 @@
 package io.keptlog.cluster.ledgers;
 
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A partition's newest frames and those that were last read, so that the next read does not wait for a bookie. The latter get at most half
- * of the memory, so a reader of a backlog cannot take the tail from other readers. Thread-safe.
+ * A partition's newest frames and those that were last read, so that the next read does not wait for a bookie. Thread-safe.
  */
 final class FrameCache {
     /** The objects around a frame, which are larger than a small frame itself. */
     private static final int OVERHEAD_BYTES = 256;
 
+    /** A backlog that nobody has read for so long gives its memory back. */
+    private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(30);
+
     private final OffsetCache<StoredFrame> newest;
     private final OffsetCache<StoredFrame> lastRead;
-    private final ReadMemory.FrameMemory memory;
+    private final FrameMemory memory;
     private boolean hasShare;
+    private volatile long readNanos;
 
-    FrameCache(ReadMemory.FrameMemory memory) {
+    FrameCache(FrameMemory memory) {
         this.memory = memory;
-        this.lastRead = new OffsetCache<>(FrameCache::bytesOf, () -> memory.bytesForEach() / 2);
-        this.newest = new OffsetCache<>(FrameCache::bytesOf, this::bytesForNewest);
+        this.lastRead = new OffsetCache<>(FrameCache::bytesOf, () -> memory.bytesForBacklog(this));
+        this.newest = new OffsetCache<>(FrameCache::bytesOf, memory::bytesForNewest);
     }
 
     private static long bytesOf(StoredFrame frame) {
         return (long) frame.lengthBytes() + OVERHEAD_BYTES;
     }
 
-    private long bytesForNewest() {
-        return Math.max(0, memory.bytesForEach() - lastRead.weight());
-    }
-
     /** Takes this partition's share of the memory, until {@link #close}. */
     synchronized void open() {
         hasShare = true;
-        memory.join();
+        memory.join(this);
     }
 
     void add(StoredFrame frame) {
         newest.put(frame.baseOffset(), frame);
     }
 
-    void addRead(StoredFrame frame) {
-        lastRead.put(frame.baseOffset(), frame);
-        newest.trim();
+    synchronized void addRead(StoredFrame frame) {
+        if (hasShare) {
+            readNanos = System.nanoTime();
+            memory.startReading(this);
+            lastRead.put(frame.baseOffset(), frame);
+        }
     }
 
+    /** Call this every so often. */
+    synchronized void expire(long nowNanos) {
+        if (nowNanos - readNanos > IDLE_NANOS) {
+            memory.stopReading(this);
+        }
+        trim();
+    }
+
+    /** Other caches call this with their own monitor held, so it must not take this one. */
     void trim() {
         lastRead.trim();
         newest.trim();
@@ -54,14 +66,20 @@ final class FrameCache {
     synchronized void close() {
         if (hasShare) {
             hasShare = false;
-            memory.leave();
+            memory.leave(this);
         }
     }
 
     @Nullable
     StoredFrame find(long offset) {
         StoredFrame frame = find(newest, offset);
-        return frame != null ? frame : find(lastRead, offset);
+        if (frame == null) {
+            frame = find(lastRead, offset);
+            if (frame != null) {
+                readNanos = System.nanoTime();
+            }
+        }
+        return frame;
     }
 
     private static @Nullable StoredFrame find(OffsetCache<StoredFrame> byBaseOffset, long offset) {

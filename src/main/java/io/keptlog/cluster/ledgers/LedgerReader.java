@@ -456,7 +456,7 @@ final class LedgerReader implements AutoCloseable {
 
     /** Shrinks the caches if more partitions share the memory now, and closes ledgers that nobody reads. Call this every so often. */
     void trimCaches() {
-        recent.trim();
+        recent.expire(System.nanoTime());
         locator.trim();
         reader.trimCaches();
     }

@@ -41,10 +41,6 @@ final class OffsetCache<V> {
         trim();
     }
 
-    synchronized long weight() {
-        return weight;
-    }
-
     synchronized void trim() {
         for (long max = maxWeight.getAsLong(); weight > max; ) {
             evict(insertionOrder.remove());

@@ -28,7 +28,7 @@ final class OffsetLocator {
     private final Map<Long, Start> starts = new ConcurrentHashMap<>();
     private final OffsetCache<EntryPosition> positions;
 
-    OffsetLocator(SurvivingEntries entries, ReadMemory.FrameMemory memory) {
+    OffsetLocator(SurvivingEntries entries, FrameMemory memory) {
         this.entries = entries;
         this.positions = new OffsetCache<>(
                 position -> 1, () -> Math.min(POSITIONS_MAX, memory.bytesForEach() / FRAME_BYTES_PER_POSITION));

@@ -7,7 +7,6 @@ import io.keptlog.domain.HeapBudget.Share;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.SharedBytes;
 import io.keptlog.storage.frame.InflatedBlocks;
-import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * The part of a broker's heap that is there for reading: the cached frames of its partitions, entries that arrive from bookies, and messages whose readers have
@@ -16,9 +15,6 @@ import java.util.concurrent.atomic.AtomicInteger;
  * @param recent see {@link LedgerReader}
  */
 public record ReadMemory(FrameMemory recent, SharedBytes arriving, SharedBytes unread, InflatedBlocks inflated) {
-    /** The most that a partition keeps in its {@link FrameCache}; less if many partitions share the memory. */
-    private static final long RECENT_FRAMES_MAX_BYTES = 4L << 20;
-
     static ReadMemory of(long bytesForEach) {
         return new ReadMemory(
                 new FrameMemory(bytesForEach),
@@ -39,27 +35,5 @@ public record ReadMemory(FrameMemory recent, SharedBytes arriving, SharedBytes u
     public static KeptlogException noMemory() {
         return KeptlogException.retryable(
                 ErrorCode.SERVER_BUSY, "This broker has no memory left for reading; retry in 1 s.", 1);
-    }
-
-    /** Every open partition can use an equal part. Thread-safe. */
-    static final class FrameMemory {
-        private final long totalBytes;
-        private final AtomicInteger partitions = new AtomicInteger();
-
-        FrameMemory(long totalBytes) {
-            this.totalBytes = totalBytes;
-        }
-
-        void join() {
-            partitions.incrementAndGet();
-        }
-
-        void leave() {
-            partitions.decrementAndGet();
-        }
-
-        long bytesForEach() {
-            return Math.min(RECENT_FRAMES_MAX_BYTES, totalBytes / Math.max(1, partitions.get()));
-        }
     }
 }

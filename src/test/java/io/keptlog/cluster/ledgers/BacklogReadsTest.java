@@ -77,7 +77,11 @@ class BacklogReadsTest {
                     sent.forEach(job -> LedgerFixture.append(log, job));
                 }
                 broker.client.useEmbeddedBookie(cluster.bookies().getLast().id());
-                try (OwnedLog log = broker.storage(ReadMemory.of(8 << 20)).openLog(spec, twoCopies)) {
+                ReadMemory memory = ReadMemory.of(8 << 20);
+                for (int idlePartitions = 0; idlePartitions < 200; idlePartitions++) {
+                    new FrameCache(memory.recent()).open();
+                }
+                try (OwnedLog log = broker.storage(memory).openLog(spec, twoCopies)) {
                     long before = entriesRead();
                     assertThat(LedgerFixture.readAll(log, 0)).isEqualTo(sent);
                     assertThat(LedgerFixture.readAll(log, 0)).isEqualTo(sent);

@@ -35,8 +35,7 @@ class CorruptCopyTest {
             }
             // Without a cache, every read asks the bookies.
             ReadMemory usual = ReadMemory.of(8 << 20);
-            var uncached =
-                    new ReadMemory(new ReadMemory.FrameMemory(0), usual.arriving(), usual.unread(), usual.inflated());
+            var uncached = new ReadMemory(new FrameMemory(0), usual.arriving(), usual.unread(), usual.inflated());
             try (OwnedLog log = broker.storage(uncached).openLog(spec, policy)) {
                 cluster.damage(0, "entry-3");
                 cluster.bookies().get(1).close();

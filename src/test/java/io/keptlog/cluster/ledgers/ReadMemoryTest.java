@@ -47,10 +47,7 @@ class ReadMemoryTest {
                 requireLengthsOfTheLedger(broker, log.ledgers().getFirst().ledgerId());
             }
             var memory = new ReadMemory(
-                    new ReadMemory.FrameMemory(1),
-                    new SharedBytes(MEMORY),
-                    new SharedBytes(MEMORY),
-                    new InflatedBlocks());
+                    new FrameMemory(1), new SharedBytes(MEMORY), new SharedBytes(MEMORY), new InflatedBlocks());
             try (var log = (LedgerLog) broker.storage(memory).openLog(spec, QuorumPolicy.DEFAULT)) {
                 var unread = new ArrayList<Slice>();
                 long next = 0;
