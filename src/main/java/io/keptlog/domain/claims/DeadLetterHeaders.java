@@ -24,7 +24,15 @@ public final class DeadLetterHeaders {
     public static final List<String> NAMES =
             List.of(TOPIC, GROUP, PARTITION, OFFSET, "keptlog-delivery-count", "keptlog-reason");
 
+    /** More than all of them take together. */
+    private static final int ROOM_BYTES = 4 << 10;
+
     private DeadLetterHeaders() {}
+
+    /** Whether a message has so many headers of its own that it may have been copied without these. */
+    public static boolean mayNotFit(EventAttributes attributes) {
+        return attributes.storedLength() > EventAttributes.MAX_BYTES - ROOM_BYTES;
+    }
 
     /**
      * The attributes of the copy. The headers of an earlier move are replaced.

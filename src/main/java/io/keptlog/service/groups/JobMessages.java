@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -112,11 +113,25 @@ public final class JobMessages {
         }
         PartitionSpec place = find(catalog.state(), log.spec().ref().streamId(), copy.place());
         PartitionLog copyLog = place == null ? null : openLogs.findNow(place);
-        return copyLog != null
-                && new ChosenMessages(copyLog, new long[] {copy.offset()})
-                        .forEach((one, message) ->
-                                visitor.visit(index, message, DeadLetterHeaders.removed(message.attributes())))
-                        .isEmpty();
+        if (copyLog == null) {
+            return false;
+        }
+        var found = new AtomicBoolean();
+        List<Gap> unused = new ChosenMessages(copyLog, new long[] {copy.offset()}).forEach((one, message) -> {
+            EventAttributes attributes = message.attributes();
+            if (isCopyOf(offsets[index], attributes)) {
+                found.set(true);
+                visitor.visit(index, message, DeadLetterHeaders.removed(attributes));
+            }
+        });
+        return found.get();
+    }
+
+    /** After a repair, another message may have the offset of a lost copy. Names prove nothing, because a topic can be renamed. */
+    private boolean isCopyOf(long offset, EventAttributes attributes) {
+        DeadLetterHeaders.Origin origin = DeadLetterHeaders.origin(attributes);
+        return (origin != null && origin.partitionId() == log.spec().ref().partitionId() && origin.offset() == offset)
+                || DeadLetterHeaders.mayNotFit(attributes);
     }
 
     /** Null if that partition was deleted or purged. */
