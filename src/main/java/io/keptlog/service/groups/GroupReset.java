@@ -78,7 +78,7 @@ public final class GroupReset {
         if (dryRun) {
             return dropped;
         }
-        if (rewinds && micros < before.entry().options().startMicros()) {
+        if (rewinds && (keeps || keptBefore || micros < before.entry().options().startMicros())) {
             rewindBeforeTheStartMoves(before, new ClaimCall.Rewind(micros, keeps));
         }
         if (keeps) {
@@ -107,10 +107,10 @@ public final class GroupReset {
         return dropped;
     }
 
-    /** Where a group has no records, only its start says that the earlier carried messages are not its jobs. This stores it. */
+    /** Where a group has no records, only its options say which earlier messages are its jobs. This stores it before they change. */
     private void rewindBeforeTheStartMoves(GroupView group, ClaimCall.Rewind call) {
         forEachLog(group, log -> {
-            if (scheduled.needsRewind(group.topic(), log)) {
+            if (group.entry().options().queue() != null || scheduled.needsRewind(group.topic(), log)) {
                 var deadline = Deadline.in(timeout);
                 openLogs.rewind(log.spec(), deadline, () -> router.call(log.spec(), group.id(), call, deadline));
             }
