@@ -15,6 +15,7 @@ import shlex
 import statistics
 import subprocess
 import tempfile
+import time
 import typing
 import zipfile
 
@@ -59,9 +60,9 @@ ROWS = {
     "work-1000": Row("1,000 partitions: 16 workers", "work", [], 1000, False),
 }
 TABLE_HEAD = (
-    ("| messages a second, or milliseconds (processor time of server + client, then without their compilers; the client's threads and connections)"
-     " | when | Keptlog | Kafka | Keptlog : Kafka (lowest and highest round) |"),
-    "|---" * 5 + "|")
+    ("| messages a second, or milliseconds (processor time of server + client, then without their compilers; the client's threads and connections;"
+     " cores that the waiting sides took) | when | Keptlog | Kafka | Keptlog : Kafka (lowest and highest round) | Keptlog : baseline |"),
+    "|---" * 6 + "|")
 BROKER = """
 process.roles=broker,controller
 node.id={node}
@@ -97,6 +98,8 @@ class Turn(typing.NamedTuple):
     # The median and p99, or the longest wait.
     first_ms: float = 0
     second_ms: float = 0
+    # What the waiting sides took meanwhile, for example to compile or to audit copies.
+    cores_of_others: float = 0
 
 
 # For each round, the turn of each side.
@@ -198,7 +201,10 @@ def as_packaged(jar: str, directory: str, cluster: bool = False) -> str:
     subprocess.run([run.JAVA, "-Djarmode=tools", "-jar", jar, "extract", "--destination", str(home)], check=True)
     unpacked = str(home / pathlib.Path(jar).name)
     portable = ["-XX:+UnlockDiagnosticVMOptions", "-XX:-AOTAdapterCaching", "-XX:-AOTStubCaching"]
-    training = [run.JAVA, *portable, f"-XX:AOTCacheOutput={home}/keptlog.aot", "-cp", unpacked, "io.keptlog.training.TrainingRun", "10"]
+    with zipfile.ZipFile(unpacked) as classes:
+        # Its package differs between releases.
+        main_class = next(name.removesuffix(".class").replace("/", ".") for name in classes.namelist() if name.endswith("/TrainingRun.class"))
+    training = [run.JAVA, *portable, f"-XX:AOTCacheOutput={home}/keptlog.aot", "-cp", unpacked, main_class, "10"]
     with open(TARGET / "bench-training.log", "wb") as log:
         subprocess.run(training if cluster else [*training, "single"], cwd=home, stdout=log, stderr=log, check=True)
     return unpacked
@@ -228,20 +234,33 @@ def connect(server: Server, row: Row, options: argparse.Namespace, java: list[st
 
 
 def take_turns(clients: dict[str, Client], row: Row, options: argparse.Namespace) -> Rounds:
-    return [{side: client.turn(row.load, options.seconds) for side, client in clients.items()} for _ in range(options.rounds)]
+    def turn(own: Client) -> Turn:
+        others = [client for client in clients.values() if client is not own]
+        began, before = time.monotonic(), sum(sum(other.processor_seconds()[:2]) for other in others)
+        result = own.turn(row.load, options.seconds)
+        taken = sum(sum(other.processor_seconds()[:2]) for other in others) - before
+        return result._replace(cores_of_others=taken / (time.monotonic() - began))
+
+    return [{side: turn(client) for side, client in clients.items()} for _ in range(options.rounds)]
 
 
-def measure(row: Row, options: argparse.Namespace, kafka: str, java: list[str]) -> dict[str, Rounds]:
-    """The figures of each side, for the first seconds and when warm."""
+def start_side(side: str, options: argparse.Namespace, kafka: str) -> run.Process:
+    if side == "baseline":
+        return start_keptlog(argparse.Namespace(jar=options.baseline, server_options=options.baseline_options), 1024, [])
+    return start_keptlog(options, 1024, []) if side == "keptlog" else start_kafka(kafka, [run.free_port()], 0, 1024)
+
+
+def measure(row: Row, options: argparse.Namespace, kafka: str, commands: dict[str, list[str]]) -> dict[str, Rounds]:
+    """The figures of each side that has a command for its client, for the first seconds and when warm."""
     first, clients = {}, {}
     with contextlib.ExitStack() as stack:
-        for side in sides(options):
-            node = start_keptlog(options, 1024, []) if side == "keptlog" else start_kafka(kafka, [run.free_port()], 0, 1024)
+        for side, java in commands.items():
+            node = start_side(side, options, kafka)
             stack.callback(node.close)
             node.await_port()
             if isinstance(node, run.Keptlog):
                 node.log_in()
-            clients[side] = stack.enter_context(contextlib.closing(connect(Server(side, [node]), row, options, java, [])))
+            clients[side] = stack.enter_context(contextlib.closing(connect(Server(node.name, [node]), row, options, java, [])))
             first[side] = clients[side].turn(row.load, options.first)
             if options.warm_up:
                 clients[side].turn(row.load, options.warm_up)
@@ -257,12 +276,15 @@ def line(row: Row, when: str, rounds: Rounds) -> str:
             return ""
         shown = ", ".join(f"{figure:,.2f} ms" for figure in figures(turn)) if row.load in ("latency", "pause") else f"{turn.rate:,.0f}"
         return (f"{shown} ({turn.server_us:.2f} + {turn.client_us:.2f} µs, {turn.server_us - turn.server_compiler_us:.2f} + "
-                f"{turn.client_us - turn.client_compiler_us:.2f} µs; {turn.threads:.0f}, {turn.connections:.0f})")
+                f"{turn.client_us - turn.client_compiler_us:.2f} µs; {turn.threads:.0f}, {turn.connections:.0f}; {turn.cores_of_others:.2f})")
+
+    def ratio(side: str) -> str:
+        pairs = [zip(figures(turns["keptlog"]), figures(turns[side])) for turns in rounds if {"keptlog", side} <= turns.keys()]
+        ratios = [[own / other for own, other in each] for each in pairs]
+        return ", ".join(f"{statistics.median(each):.2f} ({min(each):.2f} to {max(each):.2f})" for each in zip(*ratios))
 
     medians = {side: Turn(*map(statistics.median, zip(*(turns[side] for turns in rounds)))) for side in rounds[0]}
-    ratios = [[own / other for own, other in zip(*map(figures, turns.values()))] for turns in rounds if len(turns) == 2]
-    spreads = (f"{statistics.median(each):.2f} ({min(each):.2f} to {max(each):.2f})" for each in zip(*ratios))
-    cells = [row.title, when, cell(medians.get("keptlog")), cell(medians.get("kafka")), ", ".join(spreads)]
+    cells = [row.title, when, cell(medians.get("keptlog")), cell(medians.get("kafka")), ratio("kafka"), ratio("baseline")]
     return "| " + " | ".join(cells) + " |"
 
 
@@ -294,13 +316,15 @@ def chosen(parser: argparse.ArgumentParser, only: str, rows: list[str]) -> list[
     return names
 
 
-def client_command(options: argparse.Namespace, kafka: str, directory: str) -> list[str]:
-    return [run.JAVA, "-Xmx1g", STEADY_COMPILERS, *shlex.split(options.client_options), "-cp", compile_loads(options.jar, kafka, directory)]
+def client_command(options: argparse.Namespace, jar: str, kafka: str, directory: str) -> list[str]:
+    return [run.JAVA, "-Xmx1g", STEADY_COMPILERS, *shlex.split(options.client_options), "-cp", compile_loads(jar, kafka, directory)]
 
 
 def main() -> None:
     parser = common_options(__doc__, list(ROWS))
     parser.add_argument("--first", type=int, default=15, help="seconds of the first figure, before the warm-up")
+    parser.add_argument("--baseline", metavar="JAR", help="another build, which takes turns too, with its own client")
+    parser.add_argument("--baseline-options", default="", help="for the JVM of its server")
     options = parser.parse_args()
     if options.only in ("one", "many"):
         options.only = ",".join(name for name, row in ROWS.items() if (row.partitions == 1) == (options.only == "one"))
@@ -308,12 +332,15 @@ def main() -> None:
     kafka = kafka_class_path()
     table = list(TABLE_HEAD)
     print(*table, sep="\n")
-    with tempfile.TemporaryDirectory() as directory:
-        java = client_command(options, kafka, directory)
+    with tempfile.TemporaryDirectory() as directory, tempfile.TemporaryDirectory() as other:
+        commands = dict.fromkeys(sides(options), client_command(options, options.jar, kafka, directory))
+        if options.baseline:
+            commands["baseline"] = client_command(options, options.baseline, kafka, other)
+            options.baseline = as_packaged(options.baseline, other) if options.packaged else options.baseline
         if options.packaged:
             options.jar = as_packaged(options.jar, directory)
         for row in rows:
-            for when, turns in measure(row, options, kafka, java).items():
+            for when, turns in measure(row, options, kafka, commands).items():
                 table.append(line(row, when, turns))
                 print(table[-1], flush=True)
     (TARGET / "bench-kafka.md").write_text("\n".join(table) + "\n")

@@ -86,7 +86,7 @@ def main() -> None:
     class_path = kafka.kafka_class_path()
     table = list(kafka.TABLE_HEAD)
     with tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as stack:
-        java = kafka.client_command(options, class_path, directory)
+        java = kafka.client_command(options, options.jar, class_path, directory)
         if options.packaged:
             options.jar = kafka.as_packaged(options.jar, directory, cluster=True)
         servers = [start_keptlog(stack, options) if side == "keptlog" else start_kafka(stack, class_path) for side in kafka.sides(options)]
