@@ -55,7 +55,7 @@ class StartRefusalIT {
         String original = Files.readString(format);
         String newer = original.replaceFirst("\\d+", "999");
         Files.writeString(format, newer);
-        refuses(data, ServerProcess.ROOT, "999");
+        refuses(data, ServerProcess.ROOT, "has format 999");
         assertThat(Files.readString(format)).isEqualTo(newer).isNotEqualTo(original);
         Files.writeString(format, original);
         try (ServerProcess server = ServerProcess.start(data)) {
