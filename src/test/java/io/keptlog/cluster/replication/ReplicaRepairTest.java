@@ -207,6 +207,9 @@ class ReplicaRepairTest {
     void aRepairWritesCopiesAlthoughItsRateDoesNotLetItCheckAllEntriesInTime() throws Exception {
         try (LedgerLog log = broker.create(spec, POLICY)) {
             cluster.bookies().get(1).close();
+            // Each message fills the ledger, and a broker that still counts three bookies would try to begin the next
+            // one.
+            broker.awaitWritableBookies(2);
             append(log, "x".repeat(1 << 20), 10);
         }
         cluster.restart(1);
