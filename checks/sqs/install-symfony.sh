@@ -12,3 +12,5 @@ apt=(apt-get -qq -o "Dir::Etc::SourceList=$PWD/sources.list" -o Dir::Etc::Source
 "${apt[@]}" --simulate --no-install-recommends install php-symfony-{amazon-sqs-messenger,serializer,property-access,event-dispatcher,error-handler} |
     awk '/^Inst php-(symfony|psr|async)/ { print $2 }' | xargs "${apt[@]}" download
 for package in *.deb; do dpkg-deb --extract "$package" .; done
+# Some packages name their dependencies by the path at which they would be installed. Let PHP look in its include path instead.
+find usr -type f -name autoload.php -exec sed -i "s|'/usr/share/php/|'|" {} +
