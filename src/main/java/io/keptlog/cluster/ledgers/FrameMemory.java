@@ -31,10 +31,17 @@ final class FrameMemory {
 
     /** The others make room at once. */
     void startReading(FrameCache cache) {
-        long before = bytesForBacklogs();
-        if (reading.add(cache)) {
-            (bytesForBacklogs() == before ? reading : open).forEach(FrameCache::trim);
+        int before = backlogShares();
+        if (reading.add(cache) && backlogShares() != before) {
+            open.forEach(FrameCache::trim);
         }
+    }
+
+    /** The number of readers, rounded up by at most an eighth, so that thousands can start without each trimming all caches. */
+    private int backlogShares() {
+        int readers = reading.size();
+        int step = Math.max(1, Integer.highestOneBit(readers) / 8);
+        return Math.ceilDiv(readers, step) * step;
     }
 
     void stopReading(FrameCache cache) {
@@ -42,11 +49,11 @@ final class FrameMemory {
     }
 
     long bytesForBacklog(FrameCache cache) {
-        return reading.contains(cache) ? bytesForBacklogs() / Math.max(1, reading.size()) : 0;
+        return reading.contains(cache) ? bytesForBacklogs() / Math.max(1, backlogShares()) : 0;
     }
 
     private long bytesForBacklogs() {
-        return Math.min(totalBytes / 2, reading.size() * SHARE_MAX_BYTES);
+        return Math.min(totalBytes / 2, backlogShares() * SHARE_MAX_BYTES);
     }
 
     long bytesForNewest() {
