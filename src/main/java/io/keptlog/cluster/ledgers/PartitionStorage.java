@@ -364,11 +364,7 @@ public final class PartitionStorage {
             losses.producers(firstOffset, endOffset);
         }
         var states = new ProducerStates(snapshot.producers());
-        reader.replay(
-                Math.max(snapshot.endOffset(), firstOffset),
-                endOffset,
-                deadline,
-                frame -> snapshots.replay(frame, states));
+        snapshots.replay(reader, Math.max(snapshot.endOffset(), firstOffset), endOffset, states, deadline);
         if (forgotten) {
             snapshots.restored(new ProducerSnapshots.Snapshot(endOffset, states.snapshot()));
         }

@@ -182,10 +182,25 @@ final class ProducerSnapshots {
     }
 
     /**
-     * Takes in a frame after the newest snapshot when a partition is opened. If there are many ledgers to read, this stores what was found so far, so that the next
-     * opening continues there, even if this one takes too long.
+     * Takes in the frames after the newest snapshot when a partition is opened. After many ledgers, or when a read fails or the time is up, this stores what was found
+     * so far. The next opening continues there, so a partition opens in the end, however slow the bookies are.
      */
-    void replay(StoredFrame frame, ProducerStates states) {
+    void replay(LedgerReader reader, long fromOffset, long endOffset, ProducerStates states, Deadline deadline) {
+        var reached = new AtomicLong(-1);
+        try {
+            reader.replay(fromOffset, endOffset, deadline, frame -> {
+                replay(frame, states);
+                reached.set(frame.endOffset());
+            });
+        } catch (KeptlogException e) {
+            if (reached.get() > snapshotEnd) {
+                storeIfPossible(() -> store(new Snapshot(reached.get(), states.snapshot())));
+            }
+            throw e;
+        }
+    }
+
+    private void replay(StoredFrame frame, ProducerStates states) {
         states.applied(frame.header());
         passed(frame);
         if (ledgersSinceSnapshot.get() >= PRODUCER_SNAPSHOT_EVERY_LEDGERS) {

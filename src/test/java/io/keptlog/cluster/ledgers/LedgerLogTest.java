@@ -31,6 +31,9 @@ import io.keptlog.storage.TestBatches;
 import io.keptlog.storage.TestLogs;
 import io.keptlog.system.harness.Await;
 import java.math.BigInteger;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -432,6 +435,42 @@ class LedgerLogTest {
         try (LedgerLog log = broker.reopen(spec, POLICY)) {
             assertThat(log.append(sent(owners - 1, 1), soon()).duplicate()).isTrue();
             assertThat(log.append(sent(owners, 1), soon()).baseOffset()).isEqualTo(owners);
+        }
+    }
+
+    /** On slow bookies, each opening would otherwise read the same frames until its time is up. */
+    @Test
+    void anOpeningThatFailsKeepsWhatItHasLearnedOfTheProducers() throws Exception {
+        PartitionSpec spec = LedgerFixture.newSpec(Durability.PERSISTED);
+        broker.storage.create(spec);
+        var ids = new ArrayList<Long>();
+        for (int i = 0; i < 8; i++) {
+            try (LedgerLog log = broker.reopen(spec, POLICY)) {
+                log.append(sent(i, 1), soon());
+                ids.add(log.openLedger());
+            }
+        }
+        var ledgers = broker.client.context().getLedgerManager();
+        long unreadable = ids.get(6);
+        var intact = ledgers.readLedgerMetadata(unreadable).get().getValue();
+        try (var deaf = new Socket()) {
+            deaf.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+            assignToBookieWithoutEntries(unreadable, BookieId.parse("127.0.0.1:" + deaf.getLocalPort()));
+            assertThatThrownBy(() -> broker.reopen(spec, POLICY)).hasMessageContaining("cannot be read");
+        }
+
+        var snapshots =
+                new ProducerSnapshots(broker.client, broker.metadata, () -> POLICY, PartitionStorage.name(spec));
+        assertThat(snapshots.read().endOffset()).isEqualTo(6);
+        ledgers.writeLedgerMetadata(
+                        unreadable,
+                        intact,
+                        ledgers.readLedgerMetadata(unreadable).get().getVersion())
+                .get();
+        try (LedgerLog log = broker.reopen(spec, POLICY)) {
+            assertThat(log.append(sent(5, 1), soon()).duplicate()).isTrue();
+            assertThat(log.append(sent(7, 1), soon()).duplicate()).isTrue();
+            assertThat(log.append(sent(8, 1), soon()).baseOffset()).isEqualTo(8);
         }
     }
 
