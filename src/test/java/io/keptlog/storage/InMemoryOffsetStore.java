@@ -105,7 +105,7 @@ public final class InMemoryOffsetStore implements OffsetStore {
                 list(partition).stream().filter(o -> o.offset() >= endOffset).toList();
         for (ConsumerOffset o : beyond) {
             takenBack.merge(key(partition, o.consumer()), o.offset(), Math::max);
-            if (endOffset > firstOffset) {
+            if (endOffset > (o.consumer().kind() == ConsumerKey.Kind.CONSUMER_GROUP ? 0 : firstOffset)) {
                 offsets.put(key(partition, o.consumer()), endOffset - 1);
             } else {
                 offsets.remove(key(partition, o.consumer()));

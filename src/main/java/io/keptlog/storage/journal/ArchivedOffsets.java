@@ -41,7 +41,8 @@ public final class ArchivedOffsets {
         });
         List<ConsumerOffset> offsets = table.list(incarnation).stream()
                 .filter(one -> !claims.containsKey(one.consumer()))
-                .filter(one -> one.offset() < endOffset || endOffset > firstOffset)
+                .filter(one ->
+                        one.offset() < endOffset || FileOffsetStore.keepsOffset(one.consumer(), firstOffset, endOffset))
                 .map(one -> new ConsumerOffset(one.consumer(), Math.min(one.offset(), endOffset - 1)))
                 .toList();
         return new Positions(offsets, claims);

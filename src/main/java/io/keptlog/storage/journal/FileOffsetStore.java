@@ -231,7 +231,7 @@ public final class FileOffsetStore implements OffsetStore {
     }
 
     /**
-     * Moves offsets beyond the end of a recovered log back to its last message, or deletes them when the log is empty, and reports that. What
+     * Moves offsets beyond the end of a recovered log back to its last message, or deletes them (see {@link #keepsOffset}), and reports that. What
      * groups have claimed or acknowledged there is taken back as well. The change is on stable storage when this returns.
      */
     public void clamp(PartitionSpec partition, long firstOffset, long endOffset) {
@@ -248,7 +248,7 @@ public final class FileOffsetStore implements OffsetStore {
             for (ConsumerOffset o : beyond) {
                 if (!table.claims(incarnation).containsKey(o.consumer())) {
                     records.add(
-                            endOffset > firstOffset
+                            keepsOffset(o.consumer(), firstOffset, endOffset)
                                     ? OffsetRecord.store(incarnation, o.consumer(), endOffset - 1)
                                     : OffsetRecord.delete(incarnation, o.consumer()));
                 }
@@ -281,7 +281,12 @@ public final class FileOffsetStore implements OffsetStore {
                 -1,
                 false,
                 null,
-                describe(beyond, endOffset > firstOffset)));
+                describe(beyond, firstOffset, endOffset)));
+    }
+
+    /** In an empty log, only a group needs an offset. Without one, it would get the carried messages again that it has passed. */
+    static boolean keepsOffset(ConsumerKey consumer, long firstOffset, long endOffset) {
+        return endOffset > (consumer.kind() == ConsumerKey.Kind.CONSUMER_GROUP ? 0 : firstOffset);
     }
 
     /** @return the record number to wait for; 0 if no group has touched a message beyond the end */
@@ -297,7 +302,7 @@ public final class FileOffsetStore implements OffsetStore {
         return end;
     }
 
-    private static String describe(List<ConsumerOffset> beyond, boolean movedBack) {
+    private static String describe(List<ConsumerOffset> beyond, long firstOffset, long endOffset) {
         String consumers = beyond.stream()
                 .map(o -> o.consumer().kind().name().toLowerCase(Locale.ROOT).replace('_', ' ') + " "
                         + o.consumer().label() + " (at " + o.offset() + ")")
@@ -305,9 +310,11 @@ public final class FileOffsetStore implements OffsetStore {
                 .limit(NAMED_CONSUMERS_MAX)
                 .collect(Collectors.joining(", "));
         int others = beyond.size() - NAMED_CONSUMERS_MAX;
-        return (movedBack
+        return (endOffset > firstOffset
                         ? "Stored offsets beyond the last message that was kept were moved back to it: "
-                        : "No message was kept, so stored offsets were deleted: ")
+                        : endOffset == 0
+                                ? "No message was kept, so stored offsets were deleted: "
+                                : "No message was kept, so the stored offsets of groups were moved back, and others were deleted: ")
                 + consumers
                 + (others > 0 ? " and " + others + " more." : ".");
     }

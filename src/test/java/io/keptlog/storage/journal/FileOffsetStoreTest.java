@@ -28,6 +28,7 @@ import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -479,6 +480,22 @@ class FileOffsetStoreTest extends OffsetStoreContract {
         machine.restart();
         assertThat(store().get(P0, ONE)).hasValue(9);
         assertThat(store().takenBack(P0, ONE)).hasValue(41);
+    }
+
+    @Test
+    void inAnEmptiedLogOnlyAGroupKeepsAnOffsetAfterARecoveryOrARestore() {
+        store().store(P0, ONE, 41);
+        store().store(P0, GROUP_ONE, 41);
+        byte[] records = OffsetRecord.encode(store().list(P0).stream()
+                .map(one -> OffsetRecord.store(OffsetRecord.Incarnation.of(P0), one.consumer(), one.offset()))
+                .toList());
+        var archived = new ArchivedOffsets(new JournalChanges(null, List.of(records)));
+
+        machine.offsets.clamp(P0, 5, 5);
+
+        assertThat(reopened().get(P0, GROUP_ONE)).hasValue(4);
+        assertThat(archived.of(P0, 5, 5).offsets()).hasSize(1).isEqualTo(store().list(P0));
+        assertThat(archived.of(P0, 0, 0).offsets()).isEmpty();
     }
 
     @Test
