@@ -213,11 +213,13 @@ public final class Carrier implements WaitingJobs {
             return true;
         }
 
+        /** A group that has lost its records is owed only what was carried in its lifetime, so older copies do not count. */
         private boolean hasAll(@Nullable CarryLog carry, Needs.Page page, long pageEnd) {
             Set<Long> carried = carry == null || page.offsets().length == 0
                     ? Set.of()
                     : carry.list(reached, pageEnd).stream()
                             .map(CarryLog.Entry::offset)
+                            .filter(offset -> carry.writtenMicros(offset) >= page.newestGroupMicros())
                             .collect(Collectors.toSet());
             return Arrays.stream(page.offsets()).allMatch(offset -> offset >= pageEnd || carried.contains(offset));
         }
