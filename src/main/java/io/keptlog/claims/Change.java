@@ -102,6 +102,9 @@ sealed interface Change {
     /** From this offset on, the jobs that were never delivered must be read again, and the group has this delay. */
     record Unread(long fromOffset, long delayMillis) implements Derived {}
 
+    /** The group has never had a job before this offset, so it has not finished those messages. Only {@link io.keptlog.storage.Format#MOVE_TASKS} has this. */
+    record FirstJob(long offset) implements Derived {}
+
     /** These dead letters were copied, in the order of their offsets. */
     record Moved(OffsetRanges offsets, List<DeadLetterCopy> copies) implements SinceJobsFormat {}
 

@@ -36,6 +36,7 @@ import java.util.List;
  * 14 leased     offsets, deliveries, mark (4 bytes), user, lease
  * 15 start      offset, time in microseconds, whether scheduled events are kept
  * 16 delivered  first time, last time, deliveries
+ * 17 first job  offset
  * </pre>
  */
 final class ChangeCodec {
@@ -54,6 +55,7 @@ final class ChangeCodec {
     private static final int LEASED = 14;
     private static final int START = 15;
     private static final int DELIVERED = 16;
+    private static final int FIRST_JOB = 17;
     private static final int BUFFER_BYTES = 128;
     private static final List<Status> STATUSES = List.of(Status.ENDED, Status.OPEN, Status.PREFETCHED);
 
@@ -156,6 +158,10 @@ final class ChangeCodec {
                 out.writeUInt64NoTag(c.offset());
                 out.writeUInt64NoTag(c.micros());
                 out.writeBoolNoTag(c.keepsScheduled());
+            }
+            case Change.FirstJob c -> {
+                out.writeUInt32NoTag(FIRST_JOB);
+                out.writeUInt64NoTag(c.offset());
             }
             case Change.Delivered c -> {
                 out.writeUInt32NoTag(DELIVERED);
@@ -260,6 +266,7 @@ final class ChangeCodec {
             case MOVED -> moved(in);
             case START -> new Change.Start(in.readUInt64(), in.readUInt64(), in.readBool());
             case DELIVERED -> new Change.Delivered(in.readUInt64(), in.readUInt64(), in.readUInt64());
+            case FIRST_JOB -> new Change.FirstJob(in.readUInt64());
             case TOTALS -> new Change.Totals(in.readUInt64(), in.readUInt64());
             default -> throw new IOException("unknown type of change " + type);
         };

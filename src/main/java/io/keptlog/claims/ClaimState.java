@@ -35,6 +35,7 @@ final class ClaimState {
     private Counts counts = new Counts(0, 0, 0);
     private Totals totals = new Totals(0, 0);
     private Change.Start start = Change.Start.NONE;
+    private long firstJobOffset;
     private long delayMillis;
     private long replayedEnd;
     private boolean clockSetBack;
@@ -81,6 +82,7 @@ final class ClaimState {
                 state.counts = new Counts(
                         state.counts.deadLetters(), state.counts.consecutiveDead(), state.counts.lost() + cut);
                 window.cutAt(record.end());
+                state.mayHaveJobsFrom(record.end());
                 state.claims.cutAt(record.end(), now.millis());
             }
             if (window.startOffset() <= record.offset()) {
@@ -114,6 +116,15 @@ final class ClaimState {
 
     Change.Start start() {
         return start;
+    }
+
+    /** See {@link Change.FirstJob}; 0 if that is not known. */
+    long firstJobOffset() {
+        return firstJobOffset;
+    }
+
+    void mayHaveJobsFrom(long offset) {
+        firstJobOffset = Math.min(firstJobOffset, offset);
     }
 
     Totals totals() {
@@ -167,7 +178,8 @@ final class ClaimState {
             case Counts c -> counts = c;
             case Totals c -> totals = c;
             case Change.Start c -> start = c;
-            case Change.Read c -> JobCodec.unpack(c.jobs()).forEach(window::read);
+            case Change.FirstJob c -> firstJobOffset = c.offset();
+            case Change.Read c -> JobCodec.unpack(c.jobs()).forEach(this::read);
             case Change.Due c -> {
                 int expiredLeases = window.wake(c.wallMillis());
                 totals = new Totals(totals.done(), totals.failed() + expiredLeases);
@@ -178,6 +190,11 @@ final class ClaimState {
             }
             case Change.Moved c -> move(c);
         }
+    }
+
+    private void read(Job job) {
+        mayHaveJobsFrom(job.offset);
+        window.read(job);
     }
 
     private void transition(Transition change, long wallMillis) {
@@ -235,6 +252,9 @@ final class ClaimState {
                 List.of(guard, counts, totals, new Change.Unread(window.endOffset(), delayMillis)));
         if (start.offset() > window.startOffset()) {
             changes.add(start);
+        }
+        if (firstJobOffset > 0) {
+            changes.add(new Change.FirstJob(firstJobOffset));
         }
         changes.addAll(delivered.slices());
         claims.all().forEach(changes::add);

@@ -32,6 +32,7 @@ final class DeadLetterCopies {
     private static final int DEPTH_MAX = 3;
 
     private static final int LEFTOVERS_MAX = 10_000;
+    private static final long NO_QUEUE = Long.MAX_VALUE;
 
     private final GroupPartition partition;
     private final StepExecutor executor;
@@ -98,7 +99,7 @@ final class DeadLetterCopies {
     }
 
     /**
-     * Ends the dead letters that their queue has finished, or whose copies were deleted from a topic without a queue. Where that cannot be found out now, they stay.
+     * Ends the dead letters that their queue has finished, or whose copies were deleted without having been in a queue. Where that cannot be found out now, they stay.
      *
      * @param asking no further check begins after this
      */
@@ -118,10 +119,12 @@ final class DeadLetterCopies {
                 if (asking.passed()) {
                     return;
                 }
-                if (followQueue(place, depth, asking)) {
+                long queuedFrom = followQueue(place, depth, asking);
+                if (queuedFrom != NO_QUEUE) {
                     removeLeftovers(asking);
-                } else {
-                    checkTopic(place, oldest, asking, deadline);
+                }
+                if (oldest < queuedFrom) {
+                    checkTopic(place, oldest, queuedFrom, asking, deadline);
                 }
             } catch (KeptlogException e) {
                 LOG.debug("Moved dead letters count as unfinished: {}: {}", partition, e.reason());
@@ -135,7 +138,7 @@ final class DeadLetterCopies {
         for (DeadLetterCopy.Partition place :
                 oldestCopies(JobCategory.MOVED, deadline).keySet()) {
             try {
-                boolean unused = followQueue(place, DEPTH_MAX, deadline);
+                long unused = followQueue(place, DEPTH_MAX, deadline);
             } catch (KeptlogException e) {
                 throw KeptlogException.retryable(
                         ErrorCode.TRANSIENT_NOT_ACCEPTED,
@@ -145,14 +148,14 @@ final class DeadLetterCopies {
         }
     }
 
-    /** Returns false if that partition has no queue. */
-    private boolean followQueue(DeadLetterCopy.Partition place, int depth, Deadline deadline) {
+    /** Returns the offset from which the queue of that partition has had the copies, or {@link #NO_QUEUE}. */
+    private long followQueue(DeadLetterCopy.Partition place, int depth, Deadline deadline) {
         long movesBefore = moves.get();
         Seen last = seen.get(place);
         Long known = last != null && last.moves == movesBefore ? Long.valueOf(last.version) : null;
         FinishedOffsets first = callQueue(place, new ClaimCall.ListFinished(0, known, depth), deadline);
         if (first == null) {
-            return false;
+            return NO_QUEUE;
         }
         for (FinishedOffsets page = first; page != null; ) {
             var finished = new OffsetRanges(page.bounds());
@@ -160,7 +163,7 @@ final class DeadLetterCopies {
             page = page.more() ? callQueue(place, new ClaimCall.ListFinished(finished.end(), null, 0), deadline) : null;
         }
         seen.put(place, new Seen(first.version(), movesBefore));
-        return true;
+        return first.firstJobOffset();
     }
 
     private void end(DeadLetterCopy.Partition place, OffsetRanges finished, Deadline deadline) {
@@ -189,7 +192,8 @@ final class DeadLetterCopies {
         }
     }
 
-    private void checkTopic(DeadLetterCopy.Partition place, long oldest, Deadline asking, Deadline deadline) {
+    private void checkTopic(
+            DeadLetterCopy.Partition place, long oldest, long queuedFrom, Deadline asking, Deadline deadline) {
         long firstKept;
         long firstOriginal;
         try {
@@ -199,7 +203,12 @@ final class DeadLetterCopies {
                     first == 0 || partition.hasCarryLog(partition.catalog().latest()) ? 0 : first;
             firstKept = asking.passed()
                     ? 0
-                    : environment.actions().get().firstKeptCopy(partition.ref().streamId(), place);
+                    : Math.min(
+                            queuedFrom,
+                            environment
+                                    .actions()
+                                    .get()
+                                    .firstKeptCopy(partition.ref().streamId(), place));
         } catch (KeptlogException e) {
             LOG.debug("Moved dead letters count as kept: {}: {}", partition, e.reason());
             return;

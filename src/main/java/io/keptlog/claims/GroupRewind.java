@@ -52,6 +52,7 @@ final class GroupRewind {
             window.extendTo(offset + 1);
         }
         passUpTo(readFrom);
+        machine.state().mayHaveJobsFrom(jobs.length > 0 ? jobs[0] : target);
         endLeases();
         machine.intake.rewound();
         machine.changes.make(searches ? new Change.Start(target, call.toMicros(), true) : Change.Start.NONE);

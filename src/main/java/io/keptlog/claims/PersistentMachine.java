@@ -7,6 +7,7 @@ import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.ClaimLog;
 import io.keptlog.storage.ClaimLog.Position;
 import io.keptlog.storage.ClaimRecord;
+import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.util.ArrayList;
 import java.util.List;
@@ -72,10 +73,12 @@ final class PersistentMachine {
         ClaimState state;
         firstOffset = log.status().firstOffset();
         Change.Start filter = Change.Start.NONE;
+        long firstJob = 0;
         if (found.isEmpty() && position.offset() == ClaimRecord.NO_OFFSET) {
             GroupStart.Beginning beginning = GroupStart.of(options, log, environment.actions());
             state = new ClaimState(options.order(), beginning.offset());
             filter = beginning.filter();
+            firstJob = Math.max(beginning.offset(), filter.offset());
         } else if (found.isEmpty()) {
             state = new ClaimState(options.order(), position.offset() + 1);
         } else if (lacksPages(found)) {
@@ -97,6 +100,9 @@ final class PersistentMachine {
                 now);
         if (!filter.equals(Change.Start.NONE)) {
             machine.changes.make(filter);
+        }
+        if (firstJob > 0 && environment.catalog().uses(Format.MOVE_TASKS)) {
+            machine.changes.make(new Change.FirstJob(firstJob));
         }
         if (!found.isEmpty()) {
             ClaimRecord last = found.getLast();

@@ -44,13 +44,15 @@ final class RedriveCalls {
         Window window = machine.state().window;
         long first = log.status().firstOffset();
         long version = first + window.endOffset() - window.count(JobCategory.ALL);
+        long firstJob = machine.state().firstJobOffset();
         if (Objects.equals(call.knownVersion(), version)) {
-            return new FinishedOffsets(new long[0], false, version);
+            return new FinishedOffsets(new long[0], false, version, firstJob);
         }
         // The queue has never had the copies before its start, so they stay dead letters while the topic keeps them.
         long start = GroupStart.offset(machine.options().startMicros(), log);
-        long[] bounds = window.finishedRanges(Math.max(call.fromOffset(), start > first ? start : 0), RANGES_MAX);
-        return new FinishedOffsets(bounds, bounds.length == 2 * RANGES_MAX, version);
+        long from = Math.max(firstJob, start > first ? start : 0);
+        long[] bounds = window.finishedRanges(Math.max(call.fromOffset(), from), RANGES_MAX);
+        return new FinishedOffsets(bounds, bounds.length == 2 * RANGES_MAX, version, firstJob);
     }
 
     MovableOffsets listMovable(ClaimCall.ListMovable call, Deadline deadline) {

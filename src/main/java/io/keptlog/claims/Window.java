@@ -143,8 +143,10 @@ final class Window {
         var bounds = LongStream.builder();
         long at = fromOffset;
         int jobsLeft = count(JobCategory.ALL);
-        // A search from 0 can stop as soon as the remaining jobs fill the remaining offsets.
-        for (int ranges = 0; ranges < max && at < end && (fromOffset > 0 || end - at > jobsLeft); jobsLeft--) {
+        Job oldest = next(JobCategory.ALL, 0);
+        boolean skipsJobs = oldest != null && oldest.offset < fromOffset;
+        // A search that skips no job can stop as soon as the remaining jobs fill the remaining offsets.
+        for (int ranges = 0; ranges < max && at < end && (skipsJobs || end - at > jobsLeft); jobsLeft--) {
             Job job = next(JobCategory.ALL, at);
             long unfinished = job == null ? end : job.offset;
             if (unfinished > at) {

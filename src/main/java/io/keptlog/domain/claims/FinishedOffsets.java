@@ -7,5 +7,6 @@ package io.keptlog.domain.claims;
  * @param bounds the first offset and the exclusive end of each range, ascending
  * @param more whether further ranges may follow behind the last one
  * @param version changes when the group finishes a message
+ * @param firstJobOffset the group has never had the messages before it
  */
-public record FinishedOffsets(long[] bounds, boolean more, long version) {}
+public record FinishedOffsets(long[] bounds, boolean more, long version, long firstJobOffset) {}

@@ -124,7 +124,7 @@ final class CarryNode implements AutoCloseable {
     record Message(
             long offset, long id, long appendMicros, String key, String header, long deliverAt, String payload) {}
 
-    record Claim(String group, String id, List<Message> messages, int[] deliveries) {
+    record Claim(GroupName group, String id, List<Message> messages, int[] deliveries) {
         List<Long> offsets() {
             return messages.stream().map(Message::offset).toList();
         }
@@ -355,9 +355,12 @@ final class CarryNode implements AutoCloseable {
 
     /** Null if there is nothing to claim. */
     Claim claim(String group, int max) {
+        return claim(name(group), max);
+    }
+
+    Claim claim(GroupName group, int max) {
         Claimed claimed = claims.claim(
-                new ClaimRequest(name(group), 0, max, null, Long.MAX_VALUE, Duration.ZERO, null, null, null),
-                Runnable::run);
+                new ClaimRequest(group, 0, max, null, Long.MAX_VALUE, Duration.ZERO, null, null, null), Runnable::run);
         if (claimed == null) {
             return null;
         }
@@ -382,12 +385,12 @@ final class CarryNode implements AutoCloseable {
     }
 
     void ack(Claim claim) {
-        claims.settle(name(claim.group), claim.id, token -> new ClaimCall.Acknowledge(0, token, null));
+        claims.settle(claim.group, claim.id, token -> new ClaimCall.Acknowledge(0, token, null));
     }
 
     void release(Claim claim, Outcome outcome, Long delayMillis) {
         claims.settle(
-                name(claim.group),
+                claim.group,
                 claim.id,
                 token -> new ClaimCall.Release(0, token, outcome, null, delayMillis, null, null));
     }

@@ -5,12 +5,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Identifier;
+import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.claims.ClaimCall.Decide.Action;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
 import io.keptlog.domain.claims.JobState;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.service.carry.CarryNode.Message;
+import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.SimulatedFiles;
@@ -32,6 +35,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** A group is owed each of its jobs until something durable says that it is finished, and no longer. The topic's messages expire after a minute. */
 class OwedJobsTest {
     private static final String GROUP = "billing";
+    private static final GroupName LATE_QUEUE =
+            new GroupName(new Identifier.Numeric(0), new Identifier.Name("t1"), new Identifier.Name("late"));
     private static final Duration DAY = Duration.ofDays(1);
 
     private final CarryNode node = new CarryNode(1, 60_000_000, TopicOptions.UNLIMITED);
@@ -67,7 +72,9 @@ class OwedJobsTest {
 
     private void repairFirstBatch(PartitionLog log, RepairPlan.Mode mode) throws IOException {
         try (var file = node.disk.open(
-                PartitionPaths.inPlace(CarryNode.DATA, log.spec().ref()).log(0), FileLayer.Mode.READ_WRITE)) {
+                PartitionPaths.inPlace(CarryNode.DATA, log.spec().ref())
+                        .log(log.status().firstOffset()),
+                FileLayer.Mode.READ_WRITE)) {
             file.write(MemorySegment.ofArray(new byte[] {1, 2, 3, 4}), 4096 + 96 + 150);
         }
         node.repair(log.spec(), mode);
@@ -99,6 +106,21 @@ class OwedJobsTest {
         node.passes(DAY);
         assertThat(node.work(GROUP)).isEqualTo(sent);
         assertThat(node.progress(GROUP).lost()).isZero();
+    }
+
+    @Test
+    void aGroupThatIsCreatedBetweenACopyAndTheDeletionOfItsSegmentIsOwedThatMessage() throws IOException {
+        node.group(GROUP);
+        Message carried = deadLetter("anna");
+        node.beforeDeleting = () -> {
+            node.passes(Duration.ofSeconds(1));
+            node.group("late", "queue", "late.fifo", "delay", "15m");
+        };
+        expire();
+        expireAll();
+        node.loseOffsets();
+        node.passes(DAY);
+        assertThat(node.work("late")).containsExactly(carried);
     }
 
     @Test
@@ -314,6 +336,77 @@ class OwedJobsTest {
         assertThat(node.progress(GROUP).lost()).isOne();
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aDeadLetterThatALaterQueueHasNeverHadCountsAsLostWhenItsCopyExpires(boolean expiresFirst) {
+        node.group(GROUP, "dead_letter_topic", "t1");
+        movedDeadLetter("anna");
+        if (expiresFirst) {
+            expireCopies();
+        }
+        createDeadLetterQueue(expiresFirst ? "first" : "now");
+        if (!expiresFirst) {
+            expireCopies();
+        }
+        node.kill();
+
+        assertThat(node.progress(GROUP).lost()).isOne();
+        assertThat(node.progress(GROUP).jobs().dead()).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aQueueRemembersThroughARestartWhichDeadLettersItNeverHad(boolean fromASnapshot) {
+        node.group(GROUP, "dead_letter_topic", "t1");
+        movedDeadLetter("anna");
+        createDeadLetterQueue("now");
+        movedDeadLetter("ben");
+        node.ack(node.claim(LATE_QUEUE, 1));
+        if (fromASnapshot) {
+            node.passes(DAY);
+            node.passes(DAY);
+        }
+        node.kill();
+
+        expireCopies();
+
+        assertThat(node.progress(GROUP).lost()).isOne();
+        assertThat(node.progress(GROUP).jobs().dead()).isZero();
+    }
+
+    @Test
+    void aPurgeAlsoGivesUpTheDeadLettersFromBeforeTheQueueOnceTheirCopiesAreDeleted() {
+        node.group(GROUP, "dead_letter_topic", "t1");
+        movedDeadLetter("anna");
+        createDeadLetterQueue("now");
+
+        node.resets.toEnd(LATE_QUEUE, 0);
+        assertThat(node.progress(GROUP).jobs().dead()).isOne();
+        expireCopies();
+
+        assertThat(node.progress(GROUP).jobs().dead()).isZero();
+        assertThat(node.progress(GROUP).lost()).isZero();
+    }
+
+    private void movedDeadLetter(String key) {
+        deadLetter(key);
+        node.passes(Duration.ofSeconds(1));
+        node.passes(Duration.ofSeconds(1));
+    }
+
+    private void createDeadLetterQueue(String start) {
+        node.groups.create(LATE_QUEUE.stream(), LATE_QUEUE.topic(), "late", Map.of("queue", "late", "start", start), 0);
+    }
+
+    private void expireCopies() {
+        PartitionLog copies = node.store.store.find(new PartitionRef(0, 1, 0));
+        copies.sealActive(Deadline.inMillis(30_000));
+        copies.deleteSegments(copies.status().endOffset(), Slice.Gap.Reason.RETENTION);
+        assertThat(copies.status().firstOffset())
+                .isPositive()
+                .isEqualTo(copies.status().endOffset());
+    }
+
     @Test
     void aResetBeforeTheFirstClaimSaysHowManyJobsItDiscards() {
         node.group(GROUP);
@@ -440,6 +533,21 @@ class OwedJobsTest {
         List<Message> sent = send(4);
 
         assertThat(node.progress(GROUP).lag()).isEqualTo(4);
+        assertThat(node.work(GROUP)).isEqualTo(sent);
+    }
+
+    @Test
+    void aRepairThatEmptiesTheLogBringsNoDiscardedCarriedJobBack() throws IOException {
+        node.group(GROUP);
+        deadLetter("anna");
+        expireAll();
+        send(2);
+        node.resets.toEnd(CarryNode.name(GROUP), 0);
+
+        repairFirstBatch(node.log(), RepairPlan.Mode.CUT);
+
+        assertThat(node.log().status().messages()).isZero();
+        List<Message> sent = send(1);
         assertThat(node.work(GROUP)).isEqualTo(sent);
     }
 
