@@ -62,7 +62,7 @@ final class Checks {
             Rule.FINISHED_IS_GONE.require(
                     waiting
                             <= group.jobs()
-                                    .filter(job -> !job.isFinished() || !job.message.stored)
+                                    .filter(job -> !job.isFinished() || !job.message.stored || job.mayStillShow())
                                     .count(),
                     "%s counts finished jobs as waiting",
                     group);

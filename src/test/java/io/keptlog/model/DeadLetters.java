@@ -2,6 +2,7 @@
 package io.keptlog.model;
 
 import io.keptlog.system.harness.Reply;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -78,10 +79,7 @@ final class DeadLetters {
         if (started.status() == 400) {
             return;
         }
-        List<Job> single = source.jobs()
-                .map(Job::letter)
-                .filter(letter -> letter != null && letter.group == queue)
-                .toList();
+        var single = new ArrayList<>(singleLetters(source, queue));
         if (dice.oneIn(3)) {
             model.server.restart();
         }
@@ -91,10 +89,19 @@ final class DeadLetters {
                     .once(400, 404);
         }
         String status = await(queue);
+        // After a crash, the source may have copied a letter again, behind the end of the task.
+        single.retainAll(singleLetters(source, queue));
         queue.jobs().filter(job -> !job.isFinished()).forEach(job -> mayBeMoved(job, destination));
         if (Api.isDone(started) && status.equals("COMPLETED")) {
             single.forEach(letter -> letter.finishAllCopies(false));
         }
+    }
+
+    private static List<Job> singleLetters(Group source, Group queue) {
+        return source.jobs()
+                .map(Job::letter)
+                .filter(letter -> letter != null && letter.group == queue)
+                .toList();
     }
 
     private static String await(Group queue) {

@@ -74,10 +74,7 @@ final class Decisions {
         Job letter = job.letter();
         job.decided = true;
         job.mayBeCopiedTwice();
-        job.copies.stream()
-                .flatMap(Message::jobs)
-                .filter(other -> other.group.isQueue())
-                .forEach(Job::mayBeTakenBack);
+        job.lettersDownTheChain().forEach(Job::mayBeTakenBack);
         if (certainly && letter != null) {
             letter.finishAllCopies(false);
         }

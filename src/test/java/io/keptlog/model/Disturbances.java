@@ -169,6 +169,12 @@ final class Disturbances {
                     message.stored = false;
                     message.origins.forEach(Job::mayBeCopiedTwice);
                     message.origins.forEach(topic.queuesEver > 0 ? Job::mayBeFinished : Job::mayBeLost);
+                    message.origins.forEach(Job::mayNotLearnOfItsEnd);
+                    // A dead letter is carried anew from its copy, whose later time can put it behind another group's
+                    // start.
+                    if (message.jobs().anyMatch(job -> !job.copies.isEmpty())) {
+                        message.jobs().filter(job -> job.deliveries == 0).forEach(Job::mayComeAgain);
+                    }
                     message.jobs().forEach(Job::mayBeCopiedTwice);
                     message.jobs().forEach(cut ? Job::mayBeFinished : Job::mayBeLost);
                 });

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.model;
 
+import com.google.common.collect.Streams;
+import com.google.common.graph.Traverser;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
@@ -62,6 +66,8 @@ final class Job {
     private boolean synced = true;
     private boolean seenMoved;
     private boolean copiedTwice;
+    private boolean copyDiscarded;
+    private boolean endedInItsQueue;
 
     Job(Group group, Message message) {
         this.group = group;
@@ -90,12 +96,23 @@ final class Job {
     /** @param durably whether a power cut cannot undo the call that brought it back */
     void owe(boolean durably) {
         // A source that has retried or skipped a letter may take it out of the queue at any later time.
-        boolean mayBeTakenBack = group.isQueue() && message.origins.stream().anyMatch(origin -> origin.decided);
+        boolean mayBeTakenBack = reachable(job -> job.group.isQueue() ? job.message.origins.stream() : Stream.empty())
+                .anyMatch(origin -> origin.decided);
         if (!isOwed() && !mayBeTakenBack) {
             state = State.OWED;
             synced = durably;
         }
         review();
+    }
+
+    /** Its possible copies in dead letter queues, and their own copies. */
+    Stream<Job> lettersDownTheChain() {
+        return reachable(job -> job.copies.stream().flatMap(Message::jobs).filter(other -> other.group.isQueue()));
+    }
+
+    private Stream<Job> reachable(Function<Job, Stream<Job>> next) {
+        return Streams.stream(Traverser.<Job>forGraph(job -> next.apply(job).toList())
+                .breadthFirst(next.apply(this).toList()));
     }
 
     void finish(boolean durably) {
@@ -112,6 +129,7 @@ final class Job {
         } else if (origin != null) {
             finishAllCopies(durably);
             origin.finishAllCopies(false);
+            origin.endedInItsQueue = true;
         }
     }
 
@@ -144,9 +162,29 @@ final class Job {
         }
     }
 
+    /** Its dead letter queue has lost the copy, perhaps before this group asked whether that was finished. */
+    void mayNotLearnOfItsEnd() {
+        if (endedInItsQueue) {
+            mayComeAgain();
+        }
+    }
+
     void mayBeLost() {
         mayBeLost = true;
         oneMustCome.clear();
+    }
+
+    /** A call has removed its copy from a topic without a queue. The group counts a loss, unless it is a queue by the time it notices. */
+    void copyDiscarded() {
+        copyDiscarded = true;
+        mayBeLost();
+        mayEndWithItsCopy();
+    }
+
+    private void mayEndWithItsCopy() {
+        if (copyDiscarded && group.isQueue()) {
+            mayBeFinished();
+        }
     }
 
     void endLease() {
@@ -216,7 +254,15 @@ final class Job {
                 count <= deliveries, "%s has the count %s after %s deliveries", this, count, deliveries);
     }
 
+    /** A group that cannot write, or cannot ask the dead letter queue, still shows a letter that has ended there. It must not run it. */
+    boolean mayStillShow() {
+        return endedInItsQueue && group.topic.model.disturbed;
+    }
+
     void listed(JsonNode event) {
+        if (isFinished() && mayStillShow() && event.path("moved").asBoolean(false)) {
+            return;
+        }
         Rule.FINISHED_IS_GONE.require(!isFinished(), "%s is finished, but is listed as %s", this, event.path("state"));
         Rule.ONLY_DELIVERIES_COUNT.require(
                 mayBeDead || !event.path("state").asString().equals("dead"),
@@ -231,6 +277,7 @@ final class Job {
     }
 
     void optionsChanged() {
+        mayEndWithItsCopy();
         longestDelayMillis = Math.max(longestDelayMillis, group.delayMillis());
         if (message.dueMillis == 0) {
             notBeforeMillis = Math.min(

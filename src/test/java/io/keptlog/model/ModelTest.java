@@ -39,7 +39,10 @@ class ModelTest {
     @ParameterizedTest(name = "{1}")
     @CsvSource({
         "9302187, a repair reuses the offset of a dead letter",
-        "9310202, a second reset drops keep_scheduled from a queue"
+        "9310202, a second reset drops keep_scheduled from a queue",
+        "9316152, a retry takes a letter out of a chain of dead letter queues",
+        "9501117, a fenced journal cannot record that a letter has ended in its queue",
+        "9900701, a queue is created after the copy of a dead letter has expired"
     })
     void rareHistoriesKeepTheRules(long seed, String what) {
         var report = new ArrayList<String>();

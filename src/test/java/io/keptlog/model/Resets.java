@@ -24,6 +24,7 @@ final class Resets {
         boolean unsure = group.mayMeetADeletion() && !group.claimed && !group.isQueue();
         group.mayMissExpired |= unsure;
         Set<Message> readable = group.topic.read();
+        boolean said = !reply.header("Keptlog-Warning").isEmpty() || model.crashes > crashes || troubled;
         for (Job job : group.jobs().toList()) {
             Message message = job.message;
             job.mayBeMoved();
@@ -38,9 +39,11 @@ final class Resets {
             if (since && readable.contains(message) && group.protects && !unsure) {
                 job.owe(group.syncsAnswers());
             } else if (!since && !group.isQueue() && (inPlace.contains(message) || message.copy)) {
-                boolean said = !reply.header("Keptlog-Warning").isEmpty() || model.crashes > crashes || troubled;
                 Rule.NOTHING_VANISHES.require(
                         said || !job.isOwed() || message.copy, "a reset has dropped %s without a word", job);
+                job.mayBeFinished();
+            } else if (!since && !group.isQueue() && !group.claimed && message.mayHaveTime && said) {
+                // Before the first claim, a carried event is skipped like one in the log.
                 job.mayBeFinished();
             }
         }

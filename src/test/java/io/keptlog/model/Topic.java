@@ -102,7 +102,7 @@ final class Topic {
     void discard(Message message, boolean certainly) {
         message.jobs().forEach(job -> job.limitedDeliveries.clear());
         message.stored = false;
-        message.origins.forEach(queuesEver > 0 ? Job::mayBeFinished : Job::mayBeLost);
+        message.origins.forEach(queuesEver > 0 ? Job::mayBeFinished : Job::copyDiscarded);
         message.origins.forEach(Job::mayBeCopiedTwice);
         message.jobs().forEach(certainly ? job -> job.finish(true) : Job::mayBeFinished);
     }
