@@ -9,6 +9,7 @@ Takes two minutes a row, and needs target/keptlog.jar, Maven, 30 GB of disk and 
 """
 import argparse
 import contextlib
+import math
 import os
 import pathlib
 import shlex
@@ -99,7 +100,7 @@ class Turn(typing.NamedTuple):
     first_ms: float = 0
     second_ms: float = 0
     # What the waiting sides took meanwhile, for example to compile or to audit copies.
-    cores_of_others: float = 0
+    cores_of_others: float = math.nan
 
 
 # For each round, the turn of each side.
@@ -236,6 +237,8 @@ def connect(server: Server, row: Row, options: argparse.Namespace, java: list[st
 def take_turns(clients: dict[str, Client], row: Row, options: argparse.Namespace) -> Rounds:
     def turn(own: Client) -> Turn:
         others = [client for client in clients.values() if client is not own]
+        # Otherwise a side that syncs would wait while the disk writes what the last side has left in the page cache.
+        os.sync()
         began, before = time.monotonic(), sum(sum(other.processor_seconds()[:2]) for other in others)
         result = own.turn(row.load, options.seconds)
         taken = sum(sum(other.processor_seconds()[:2]) for other in others) - before
@@ -275,8 +278,9 @@ def line(row: Row, when: str, rounds: Rounds) -> str:
         if not turn:
             return ""
         shown = ", ".join(f"{figure:,.2f} ms" for figure in figures(turn)) if row.load in ("latency", "pause") else f"{turn.rate:,.0f}"
+        others = "" if math.isnan(turn.cores_of_others) else f"; {turn.cores_of_others:.2f}"
         return (f"{shown} ({turn.server_us:.2f} + {turn.client_us:.2f} µs, {turn.server_us - turn.server_compiler_us:.2f} + "
-                f"{turn.client_us - turn.client_compiler_us:.2f} µs; {turn.threads:.0f}, {turn.connections:.0f}; {turn.cores_of_others:.2f})")
+                f"{turn.client_us - turn.client_compiler_us:.2f} µs; {turn.threads:.0f}, {turn.connections:.0f}{others})")
 
     def ratio(side: str) -> str:
         pairs = [zip(figures(turns["keptlog"]), figures(turns[side])) for turns in rounds if {"keptlog", side} <= turns.keys()]

@@ -8,6 +8,7 @@ target/bench-kafka-cluster.md. Takes ten minutes, and needs target/keptlog.jar, 
 
 They do not promise the same. Two bookies sync a message before its receipt, while Kafka's replicas have it only in memory, except in the
 synced rows. The last row needs --quorums 2/2/2, because three copies leave no node to spare.
+All rows use the same servers, in the order of --only. On two cores, the first row still measures their warm-up.
 """
 import argparse
 import contextlib
@@ -91,8 +92,8 @@ def main() -> None:
             options.jar = kafka.as_packaged(options.jar, directory, cluster=True)
         servers = [start_keptlog(stack, options) if side == "keptlog" else start_kafka(stack, class_path) for side in kafka.sides(options)]
         print(*table, sep="\n")
-        # The rows keep their order, because the last one leaves a broker dead.
-        for name in (name for name in ROWS if name in names):
+        # The pause comes last, because it leaves a broker dead.
+        for name in sorted(dict.fromkeys(names), key=lambda name: name == "pause"):
             table.append(kafka.line(ROWS[name], "warm", measure(name, servers, options, java)))
             print(table[-1], flush=True)
     (kafka.TARGET / "bench-kafka-cluster.md").write_text("\n".join(table) + "\n")

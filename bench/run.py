@@ -11,7 +11,7 @@ The first column is target/keptlog.jar. Beside it run a plain servlet in the sam
 do, and what the options name: another build, Electric's server (cargo install durable-streams), Apache Iggy, and Redis.
 A second table shows varied JSON logs with each stored_compression: their bytes on disk, and the rate that a disk of 125 MB/s would allow.
 A third shows the Java client beside wrk; --only 'Java client' measures nothing else.
-The tables are also written to target/bench.md. --short measures the rows of docs/reference/performance.md, in about a quarter of an hour.
+The tables are also written to target/bench.md. --short measures the main rows, in about a quarter of an hour.
 With --start, it measures the time until the server is ready, and its first seconds under load. A keptlog.aot beside a jar is used as its cache.
 Needs wrk, a JDK 25 and an otherwise idle machine. The load generator takes a part of that machine, so only the ratios mean something.
 """
