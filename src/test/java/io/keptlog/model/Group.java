@@ -101,8 +101,12 @@ final class Group {
         if (changes.containsKey("rate_limit")) {
             jobs().forEach(job -> job.limitedDeliveries.clear());
         }
+        boolean wasQueue = isQueue();
         options.putAll(changes);
         options.values().removeIf(Objects::isNull);
+        if (!wasQueue && isQueue()) {
+            jobs().forEach(Job::groupBecameAQueue);
+        }
         jobs().forEach(Job::optionsChanged);
     }
 

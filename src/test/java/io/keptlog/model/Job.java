@@ -95,14 +95,17 @@ final class Job {
 
     /** @param durably whether a power cut cannot undo the call that brought it back */
     void owe(boolean durably) {
-        // A source that has retried or skipped a letter may take it out of the queue at any later time.
-        boolean mayBeTakenBack = reachable(job -> job.group.isQueue() ? job.message.origins.stream() : Stream.empty())
-                .anyMatch(origin -> origin.decided);
-        if (!isOwed() && !mayBeTakenBack) {
+        if (!isOwed() && !isDecidedInASource()) {
             state = State.OWED;
             synced = durably;
         }
         review();
+    }
+
+    /** A source that has retried or skipped a letter may take it out of the queue at any later time. */
+    private boolean isDecidedInASource() {
+        return reachable(job -> job.group.isQueue() ? job.message.origins.stream() : Stream.empty())
+                .anyMatch(origin -> origin.decided);
     }
 
     /** Its possible copies in dead letter queues, and their own copies. */
@@ -273,6 +276,13 @@ final class Job {
         Job letter = letter();
         if (letter != null && letter.untouched && !mayBeLost) {
             letter.owe(true);
+        }
+    }
+
+    void groupBecameAQueue() {
+        if (isDecidedInASource()) {
+            mayBeTakenBack();
+            lettersDownTheChain().forEach(Job::mayBeTakenBack);
         }
     }
 

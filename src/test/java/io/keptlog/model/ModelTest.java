@@ -42,7 +42,8 @@ class ModelTest {
         "9310202, a second reset drops keep_scheduled from a queue",
         "9316152, a retry takes a letter out of a chain of dead letter queues",
         "9501117, a fenced journal cannot record that a letter has ended in its queue",
-        "9900701, a queue is created after the copy of a dead letter has expired"
+        "9900701, a queue is created after the copy of a dead letter has expired",
+        "11132618, a group becomes the queue of a letter that its source has retried"
     })
     void rareHistoriesKeepTheRules(long seed, String what) {
         var report = new ArrayList<String>();

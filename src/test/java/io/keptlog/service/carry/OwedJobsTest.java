@@ -388,6 +388,21 @@ class OwedJobsTest {
         assertThat(node.progress(GROUP).lost()).isZero();
     }
 
+    @Test
+    void aRetriedDeadLetterLeavesALaterQueueAndRunsInItsSource() {
+        node.group(GROUP, "dead_letter_topic", "t1");
+        movedDeadLetter("anna");
+        node.decide(GROUP, Action.RETRY, JobState.DEAD);
+        createDeadLetterQueue("first");
+
+        assertThat(node.progress(GROUP).lost()).isZero();
+        assertThat(node.claim(LATE_QUEUE, 1)).isNull();
+        expireCopies();
+        node.kill();
+
+        assertThat(node.work(GROUP)).extracting(Message::key).containsExactly("anna");
+    }
+
     private void movedDeadLetter(String key) {
         deadLetter(key);
         node.passes(Duration.ofSeconds(1));
