@@ -4,7 +4,11 @@
 # ClusterArchiveBenchIT measures what an archive costs, and leaves target/cluster-archive-bench.md.
 # Seconds per measurement: bench/cluster.sh -Dbench.seconds=5
 # Beside a cluster of Kafka, through both Java clients: bench/cluster.sh --kafka --help
+# Many queues, beside RabbitMQ and NATS: bench/cluster.sh --queues --help
 set -euo pipefail
+if [ "${1:-}" = --queues ]; then
+    exec python3 "$(dirname "$0")/queues.py" "${@:2}"
+fi
 if [ "${1:-}" = --kafka ]; then
     exec python3 "$(dirname "$0")/kafka_cluster.py" "${@:2}"
 fi

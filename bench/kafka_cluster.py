@@ -3,15 +3,17 @@
 """Measures a Keptlog cluster beside a Kafka cluster, each through its own Java client: bench/cluster.sh --kafka [--only wait64,work]
 
 Kafka has three brokers, three replicas, acks=all and min.insync.replicas=2. Keptlog has three nodes, with the quorums 3/3/2 or
-those of --quorums. Both get the same memory, and topics of 32 partitions with 10,000 keys. The two take turns. The table is also written to
+those of --quorums. Both get the same memory, and topics of 32 partitions with 10,000 keys. Each has the machine alone, one after the other,
+because a cluster goes on working between its turns. The table is also written to
 target/bench-kafka-cluster.md. Takes ten minutes, and needs target/keptlog.jar, Maven, 10 GB of memory, 30 GB of disk and an otherwise idle machine.
 
 They do not promise the same. Two bookies sync a message before its receipt, while Kafka's replicas have it only in memory, except in the
-synced rows. The last row needs --quorums 2/2/2, because three copies leave no node to spare.
+synced rows.
 All rows use the same servers, in the order of --only. On two cores, the first row still measures their warm-up.
 """
 import argparse
 import contextlib
+import os
 import pathlib
 import secrets
 import tempfile
@@ -64,38 +66,41 @@ def pause(client: kafka.Client) -> kafka.Turn:
         killer.cancel()
 
 
-def measure(name: str, servers: list[kafka.Server], options: argparse.Namespace, java: list[str]) -> kafka.Rounds:
+def measure(name: str, server: kafka.Server, options: argparse.Namespace, java: list[str]) -> list[kafka.Turn]:
     row = ROWS[name]
-    setup = [f"bench.topic={name}", f"bench.copies={NODES}"]
-    with contextlib.ExitStack() as stack:
-        clients = {server.name: stack.enter_context(contextlib.closing(kafka.connect(server, row, options, java, setup))) for server in servers}
-        for client in clients.values():
-            client.turn(row.load, options.warm_up)
+    with contextlib.closing(kafka.connect(server, row, options, java, [f"bench.topic={name}", f"bench.copies={NODES}"])) as client:
+        client.turn(row.load, options.warm_up)
         if name == "pause":
-            return [{side: pause(client) for side, client in clients.items()}]
-        return kafka.take_turns(clients, row, options)
+            return [pause(client)]
+        os.sync()
+        return [client.turn(row.load, options.seconds) for _ in range(options.rounds)]
 
 
 def main() -> None:
     parser = kafka.common_options(__doc__, list(ROWS))
     parser.add_argument("--quorums", choices=["3/3/2", "2/2/2"], default="3/3/2", help="Keptlog's ensemble, write quorum and ack quorum")
     parser.add_argument("--first-port", type=int, default=FIRST_PORT, help=f"of the {NODES * PORTS_OF_A_NODE} ports between Keptlog's nodes")
-    parser.set_defaults(warm_up=30, backlog=1_000_000, only=",".join(list(ROWS)[:-1]))
+    parser.set_defaults(warm_up=30, backlog=1_000_000)
     options = parser.parse_args()
     names = kafka.chosen(parser, options.only, list(ROWS))
     options.jar = str(pathlib.Path(options.jar).resolve())
     class_path = kafka.kafka_class_path()
     table = list(kafka.TABLE_HEAD)
-    with tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as stack:
+    # The pause comes last, because it leaves a broker dead.
+    names = sorted(dict.fromkeys(names), key=lambda name: name == "pause")
+    turns: dict[str, dict[str, list[kafka.Turn]]] = {name: {} for name in names}
+    with tempfile.TemporaryDirectory() as directory:
         java = kafka.client_command(options, options.jar, class_path, directory)
         if options.packaged:
             options.jar = kafka.as_packaged(options.jar, directory, cluster=True)
-        servers = [start_keptlog(stack, options) if side == "keptlog" else start_kafka(stack, class_path) for side in kafka.sides(options)]
-        print(*table, sep="\n")
-        # The pause comes last, because it leaves a broker dead.
-        for name in sorted(dict.fromkeys(names), key=lambda name: name == "pause"):
-            table.append(kafka.line(ROWS[name], "warm", measure(name, servers, options, java)))
-            print(table[-1], flush=True)
+        for side in kafka.sides(options):
+            with contextlib.ExitStack() as stack:
+                server = start_keptlog(stack, options) if side == "keptlog" else start_kafka(stack, class_path)
+                for name in names:
+                    turns[name][side] = measure(name, server, options, java)
+    for name, sides in turns.items():
+        table.append(kafka.line(ROWS[name], "warm", [dict(zip(sides, each, strict=True)) for each in zip(*sides.values(), strict=True)]))
+    print(*table, sep="\n")
     (kafka.TARGET / "bench-kafka-cluster.md").write_text("\n".join(table) + "\n")
 
 

@@ -156,7 +156,7 @@ def on_three_nodes(workers: str, options: argparse.Namespace) -> list[str]:
         jar = os.path.abspath(options.jar)
         if not options.no_cache:
             jar = kafka.as_packaged(jar, stack.enter_context(tempfile.TemporaryDirectory()), cluster=True)
-        cluster = argparse.Namespace(jar=jar, server_options="", quorums="2/2/2", first_port=kafka_cluster.FIRST_PORT)
+        cluster = argparse.Namespace(jar=jar, server_options="", quorums="3/3/2", first_port=kafka_cluster.FIRST_PORT)
         servers = [kafka_cluster.start_keptlog(stack, cluster).brokers[0], stack.enter_context(contextlib.closing(run.Keptlog("one node", jar)))]
         servers[0].name = "three nodes"
         return measure([Client(server, workers, options) for server in servers], Client.turns_on_new_queue, options)

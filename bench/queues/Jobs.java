@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import com.rabbitmq.client.Address;
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.MessageProperties;
+import io.keptlog.client.KeptlogClient;
+import io.keptlog.client.Message;
+import io.nats.client.JetStreamOptions;
+import io.nats.client.Nats;
+import io.nats.client.api.AckPolicy;
+import io.nats.client.api.ConsumerConfiguration;
+import io.nats.client.api.StorageType;
+import io.nats.client.api.StreamConfiguration;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Queue;
+import java.util.Random;
+import java.util.Scanner;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.concurrent.locks.LockSupport;
+
+/**
+ * The load of bench/queues.py: whole jobs of 1 KB. A sender waits until its job is synced, and a worker gets the job and
+ * acknowledges it. The arguments are the side and its addresses.
+ *
+ * <p>Each line of the input asks for a round: {@code QUEUES THREADS SECONDS JOBS_A_SECOND}, where a rate of 0 means as
+ * many as possible. The answer is the jobs, the seconds, and the median and p99 to the handler in milliseconds.
+ */
+public class Jobs {
+    /** So many jobs may wait for a worker. */
+    private static final int AHEAD = 5000;
+
+    private static final Semaphore ROOM = new Semaphore(AHEAD);
+    private static final LongAdder DONE = new LongAdder();
+    private static final Queue<Long> DELAYS = new ConcurrentLinkedQueue<>();
+    private static final byte[] JOB = new byte[1024];
+
+    private interface Creator {
+        void createWithWorker(String queue) throws Exception;
+    }
+
+    private interface Sender {
+        void send(String queue, byte[] job) throws Exception;
+    }
+
+    private record Side(Creator creator, Sender sender) {}
+
+    private static Side keptlog(String[] addresses) {
+        var client = KeptlogClient.builder()
+                .urls(Arrays.stream(addresses).map(each -> "http://" + each).toArray(String[]::new))
+                .password("root", "root-pass-1")
+                .build();
+        client.admin().createStream("s");
+        var producer = client.newProducer().build();
+        var synced = Map.of("durability", "persisted", "consumer_offset_durability", "persisted");
+        return new Side(
+                queue -> {
+                    client.admin().createTopic("s", queue, 1, synced);
+                    client.newWorker("s", queue, "g").concurrency(4).start(event -> handle(event.payload()));
+                },
+                (queue, job) -> producer.send("s", queue, Message.of(job)).join());
+    }
+
+    /** All senders share a channel with asynchronous confirms, so that RabbitMQ can batch as Keptlog's producer does. */
+    private static Side rabbitmq(String address) throws Exception {
+        var factory = new ConnectionFactory();
+        Connection working = factory.newConnection(Address.parseAddresses(address));
+        Channel sending = factory.newConnection(Address.parseAddresses(address)).createChannel();
+        var waiting = new ConcurrentSkipListMap<Long, CompletableFuture<Void>>();
+        sending.confirmSelect();
+        sending.addConfirmListener(
+                (tag, all) -> {
+                    var confirmed = waiting.subMap(all ? 0 : tag, true, tag, true);
+                    confirmed.values().forEach(each -> each.complete(null));
+                    confirmed.clear();
+                },
+                (tag, all) -> waiting.get(tag).completeExceptionally(new IllegalStateException("A job was refused.")));
+        return new Side(
+                queue -> {
+                    Channel channel = working.createChannel();
+                    channel.queueDeclare(queue, true, false, false, Map.of("x-queue-type", "quorum"));
+                    channel.basicQos(300);
+                    channel.basicConsume(
+                            queue,
+                            false,
+                            (tag, job) -> {
+                                handle(job.getBody());
+                                channel.basicAck(job.getEnvelope().getDeliveryTag(), false);
+                            },
+                            tag -> System.err.println("RabbitMQ has cancelled the worker of " + queue));
+                },
+                (queue, job) -> {
+                    var confirmed = new CompletableFuture<Void>();
+                    synchronized (waiting) {
+                        waiting.put(sending.getNextPublishSeqNo(), confirmed);
+                        sending.basicPublish("", queue, MessageProperties.MINIMAL_PERSISTENT_BASIC, job);
+                    }
+                    confirmed.get(60, TimeUnit.SECONDS);
+                });
+    }
+
+    private static Side nats(String address) throws Exception {
+        var working = Nats.connect("nats://" + address);
+        var patient = JetStreamOptions.builder().requestTimeout(Duration.ofSeconds(30));
+        var sending = Nats.connect("nats://" + address).jetStream(patient.build());
+        return new Side(
+                queue -> {
+                    var stream = StreamConfiguration.builder().name(queue).subjects(queue);
+                    working.jetStreamManagement()
+                            .addStream(stream.replicas(3).storageType(StorageType.File).build());
+                    var consumer = ConsumerConfiguration.builder().durable("g").ackPolicy(AckPolicy.Explicit);
+                    working.getStreamContext(queue)
+                            .createOrUpdateConsumer(consumer.build())
+                            .consume(job -> {
+                                handle(job.getData());
+                                job.ack();
+                            });
+                },
+                sending::publish);
+    }
+
+    private static void handle(byte[] job) {
+        long due = ByteBuffer.wrap(job).getLong();
+        if (due != 0) {
+            DELAYS.add(System.nanoTime() - due);
+        }
+        DONE.increment();
+        ROOM.release();
+    }
+
+    /** Ends when all jobs are done. At a given rate, a job's delay counts from when it should have been sent. */
+    private static void round(Sender sender, int queues, int threads, int seconds, int rate) throws Exception {
+        long pause = rate == 0 ? 0 : threads * 1_000_000_000L / rate;
+        long start = System.nanoTime();
+        DELAYS.clear();
+        Callable<Void> loop = () -> {
+            var random = ThreadLocalRandom.current();
+            long due = start + random.nextLong(pause + 1);
+            for (; System.nanoTime() - start < seconds * 1e9; due += pause) {
+                while (System.nanoTime() < due) {
+                    LockSupport.parkNanos(due - System.nanoTime());
+                }
+                awaitRoom(1);
+                var job = ByteBuffer.wrap(JOB.clone()).putLong(rate == 0 ? 0 : due);
+                sender.send("q" + random.nextInt(queues), job.array());
+            }
+            return null;
+        };
+        try (var pool = Executors.newCachedThreadPool()) {
+            for (var each : pool.invokeAll(Collections.nCopies(threads, loop))) {
+                each.get();
+            }
+        }
+        awaitRoom(AHEAD);
+        ROOM.release(AHEAD);
+        double took = (System.nanoTime() - start) / 1e9;
+        System.out.printf(Locale.ROOT, "%d %f %f %f%n", DONE.sumThenReset(), took, delay(50), delay(99));
+    }
+
+    private static void awaitRoom(int jobs) throws InterruptedException {
+        if (!ROOM.tryAcquire(jobs, 60, TimeUnit.SECONDS)) {
+            throw new IllegalStateException("The jobs have not reached their workers.");
+        }
+    }
+
+    private static double delay(int percentile) {
+        long[] sorted = DELAYS.stream().mapToLong(each -> each).sorted().toArray();
+        return sorted.length == 0 ? 0 : sorted[sorted.length * percentile / 100] / 1e6;
+    }
+
+    public static void main(String[] arguments) throws Exception {
+        // The clients' threads would keep the process alive.
+        Thread.currentThread().setUncaughtExceptionHandler((thread, failure) -> {
+            failure.printStackTrace();
+            Runtime.getRuntime().halt(1);
+        });
+        new Random(42).nextBytes(JOB);
+        String[] addresses = arguments[1].split(",");
+        Side side =
+                switch (arguments[0]) {
+                    case "rabbitmq" -> rabbitmq(addresses[0]);
+                    case "nats" -> nats(addresses[0]);
+                    default -> keptlog(addresses);
+                };
+        var input = new Scanner(System.in, StandardCharsets.UTF_8);
+        int created = 0;
+        while (input.hasNext()) {
+            int queues = input.nextInt();
+            while (created < queues) {
+                side.creator().createWithWorker("q" + created++);
+            }
+            round(side.sender(), queues, input.nextInt(), input.nextInt(), input.nextInt());
+        }
+        Runtime.getRuntime().halt(0);
+    }
+}
