@@ -61,7 +61,7 @@
     <keptlog.error-prone>-Xplugin:ErrorProne -Xep:NonApiType:OFF -Xep:ArrayRecordComponent:OFF -Xep:SameNameButDifferent:OFF -Xep:StringSplitter:OFF -Xep:MissingSummary:OFF -Xep:InvalidParam:OFF -XepDisableWarningsInGeneratedCode</keptlog.error-prone>
     <!-- Whether the jar has a list of its parts: the profile sbom says so. -->
     <keptlog.sbom>false</keptlog.sbom>
-    <keptlog.jvm>--enable-native-access=ALL-UNNAMED</keptlog.jvm>
+    <keptlog.jvm>--enable-native-access=ALL-UNNAMED --add-opens=java.base/java.util.zip=ALL-UNNAMED</keptlog.jvm>
     <!-- The simulated histories run the store's threads themselves. A real hash of a password takes two seconds here. -->
     <keptlog.test.jvm>-Dio.keptlog.test.password-iterations=10 --add-opens java.base/java.lang=ALL-UNNAMED -Djdk.trackAllThreads=false</keptlog.test.jvm>
     <!-- System tests leave the processors to their servers. Measurements need a fast load generator instead. -->
@@ -691,6 +691,8 @@
           <archive>
             <manifestEntries>
               <Enable-Native-Access>ALL-UNNAMED</Enable-Native-Access>
+              <!-- Where its native library cannot be loaded, BookKeeper needs this to use the JDK's fast CRC32C. -->
+              <Add-Opens>java.base/java.util.zip</Add-Opens>
             </manifestEntries>
           </archive>
         </configuration>

@@ -68,7 +68,12 @@ final class ChildProcess implements AutoCloseable {
         command.addAll(
                 isJar
                         ? List.of("-jar", classPath)
-                        : List.of("--enable-native-access=ALL-UNNAMED", "-cp", classPath, "io.keptlog.Keptlog"));
+                        : List.of(
+                                "--enable-native-access=ALL-UNNAMED",
+                                "--add-opens=java.base/java.util.zip=ALL-UNNAMED",
+                                "-cp",
+                                classPath,
+                                "io.keptlog.Keptlog"));
         command.addAll(arguments);
         var builder = new ProcessBuilder(command)
                 .redirectErrorStream(true)
