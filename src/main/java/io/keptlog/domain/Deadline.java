@@ -3,6 +3,7 @@ package io.keptlog.domain;
 
 import java.time.Duration;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
@@ -108,6 +109,15 @@ public record Deadline(long atNanos) {
                 failure = failure.getCause();
             }
             throw new ExecutionException(failure);
+        }
+    }
+
+    /** As {@link #parkUntil}. Each call adds a listener to the future, so don't poll with it. */
+    public void parkUntilDone(CompletableFuture<?> future) {
+        if (!future.isDone()) {
+            Thread waiter = Thread.currentThread();
+            var unused = future.whenComplete((result, failure) -> LockSupport.unpark(waiter));
+            parkUntil(future::isDone);
         }
     }
 

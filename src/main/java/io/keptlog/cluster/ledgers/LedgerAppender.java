@@ -32,7 +32,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Condition;
-import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -227,9 +226,7 @@ final class LedgerAppender implements AddEntryCallback {
     }
 
     private static StoredFrame await(Answer answer, Deadline deadline) {
-        Thread writer = Thread.currentThread();
-        var unused = answer.whenComplete((frame, failure) -> LockSupport.unpark(writer));
-        deadline.parkUntil(answer::isDone);
+        deadline.parkUntilDone(answer);
         try {
             return deadline.get(answer);
         } catch (TimeoutException e) {

@@ -23,8 +23,10 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.OptionalLong;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
@@ -77,6 +79,9 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     private final OffsetChangeFeed feed = new OffsetChangeFeed(offsets, claims);
     /** The number of each consumer's last change, until it is confirmed. */
     private final Map<ConsumerKey, Long> unconfirmed = new HashMap<>();
+
+    /** By the number that they wait for, so that an answer does not wake the writers of later entries. */
+    private final NavigableMap<Long, CompletableFuture<Void>> writers = new TreeMap<>();
 
     private @Nullable Pointer pointer;
     private @Nullable WriteHandle ledger;
@@ -290,7 +295,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
                             .flatMap(List::stream)
                             .anyMatch(doubtful)) {
                 startLedger();
-                changed.signalAll();
+                wakeWaiters();
             }
         } finally {
             lock.unlock();
@@ -571,10 +576,25 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
                 unconfirmed.values().removeIf(n -> n <= confirmed);
             }
             sendWaiting();
-            changed.signalAll();
+            wakeWaiters();
         } finally {
             lock.unlock();
         }
+    }
+
+    private void wakeWaiters() {
+        changed.signalAll();
+        Map<Long, CompletableFuture<Void>> due = broken ? writers : writers.headMap(confirmed, true);
+        due.values().forEach(writer -> writer.complete(null));
+        due.clear();
+    }
+
+    /** Returns when the write is confirmed or never will be, or at the deadline. */
+    private void awaitAnswer(long number, Deadline deadline) {
+        CompletableFuture<Void> answer = locked(() -> confirmed >= number || number < firstNumber || broken
+                ? CompletableFuture.<Void>completedFuture(null)
+                : writers.computeIfAbsent(number, unused -> new CompletableFuture<>()));
+        deadline.parkUntilDone(answer);
     }
 
     /** Whether the offsets must be opened again. */
@@ -586,9 +606,9 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     public Evidence awaitReplicated(long end, Deadline deadline) {
         WriteHandle written;
         long entryId;
+        awaitAnswer(end, deadline);
         lock.lock();
         try {
-            deadline.await(changed, () -> confirmed >= end || end < firstNumber || broken);
             if (confirmed < end || end < firstNumber) {
                 throw new KeptlogException(
                         ErrorCode.PRODUCE_TIMEOUT,
@@ -629,7 +649,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
         try {
             closing = true;
             broken = true;
-            changed.signalAll();
+            wakeWaiters();
             if (ledger != null) {
                 var ignored = ledger.closeAsync();
             }
