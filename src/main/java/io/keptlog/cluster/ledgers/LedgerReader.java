@@ -270,6 +270,24 @@ final class LedgerReader implements AutoCloseable {
         return slice.build(visibleEnd, epoch, gap);
     }
 
+    /** Ends before the first message that is not cached. */
+    Slice readFromMemory(long fromOffset, int maxMessages, long maxBytes, long visibleEnd, long epoch) {
+        var slice = new SliceBuilder(fromOffset, maxMessages, maxBytes, unread, inflated);
+        try {
+            while (!slice.full() && slice.nextOffset() < visibleEnd) {
+                StoredFrame near = recent.find(slice.nextOffset());
+                if (near == null) {
+                    break;
+                }
+                slice.add(near);
+            }
+        } catch (RuntimeException e) {
+            slice.release();
+            throw e;
+        }
+        return slice.build(visibleEnd, epoch, null);
+    }
+
     private void fill(SliceBuilder slice, long visibleEnd) {
         Deadline deadline = deadline();
         while (!slice.full() && slice.nextOffset() < visibleEnd) {

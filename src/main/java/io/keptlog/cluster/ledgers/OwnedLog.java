@@ -104,6 +104,12 @@ public abstract class OwnedLog implements PartitionLog, LedgerSyncTarget, AutoCl
         return reader.read(fromOffset, maxMessages, maxBytes, firstOffset, persistedEnd(), epoch, trimReason);
     }
 
+    /** As {@link #read}, but it ends before the first message that is deleted or would have to come from a bookie. */
+    public Slice readFromMemory(long fromOffset, int maxMessages, long maxBytes) {
+        return reader.readFromMemory(
+                fromOffset, fromOffset < firstOffset ? 0 : maxMessages, maxBytes, persistedEnd(), epoch);
+    }
+
     @Override
     public long offsetAt(long timestampMicros, Visibility visibility) {
         return reader.offsetAt(timestampMicros, firstOffset, persistedEnd());

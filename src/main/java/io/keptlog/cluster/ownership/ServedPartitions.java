@@ -12,8 +12,10 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.PartitionLog;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Resolves the requests of other brokers to the partitions that this broker owns. Thread-safe. */
 public final class ServedPartitions implements LocalPartitions {
@@ -63,6 +65,14 @@ public final class ServedPartitions implements LocalPartitions {
     @Override
     public <R> R claims(PartitionRef ref, long incarnation, int groupId, ClaimCall<R> call, Deadline deadline) {
         return claims.callHere(spec(ref, incarnation), groupId, call, deadline);
+    }
+
+    @Override
+    public @Nullable Slice readFromMemory(
+            PartitionRef ref, long incarnation, long fromOffset, int maxMessages, long maxBytes) {
+        PartitionSpec spec = catalog.state().findPartition(ref);
+        OwnedPartition owned = spec == null || spec.incarnation() != incarnation ? null : ownership.find(spec);
+        return owned == null ? null : owned.log().readFromMemory(fromOffset, maxMessages, maxBytes);
     }
 
     @Override

@@ -9,6 +9,8 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.Grant;
+import io.keptlog.domain.message.Slice;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.stream.Collectors;
@@ -16,7 +18,9 @@ import tools.jackson.databind.json.JsonMapper;
 
 /** The calls of groups between brokers, as JSON under the name of their type. */
 final class ClaimCodec {
-    private static final JsonMapper JSON = JsonMapper.shared();
+    private static final JsonMapper JSON = JsonMapper.builder()
+            .withConfigOverride(Slice.class, type -> type.setIsIgnoredType(true))
+            .build();
     private static final Map<String, Class<?>> CALLS = Arrays.stream(ClaimCall.class.getDeclaredClasses())
             .filter(Class::isRecord)
             .collect(Collectors.toUnmodifiableMap(Class::getSimpleName, type -> type));
@@ -48,7 +52,12 @@ final class ClaimCodec {
     }
 
     static <R> R reply(Report reply, ClaimCall<R> call) {
-        return JSON.readValue(reply.getJson().newInput(), call.replyType());
+        R result = JSON.readValue(reply.getJson().newInput(), call.replyType());
+        if (result instanceof Grant grant && reply.hasMessages()) {
+            var messages = PeerCodec.parse(io.keptlog.cluster.peer.proto.Slice.parser(), reply.getMessages());
+            return call.replyType().cast(grant.with(PeerCodec.slice(messages)));
+        }
+        return result;
     }
 
     private static ByteString json(Object value) {

@@ -7,8 +7,10 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.PartitionLog;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** What this broker owns, or takes when nobody has it. All throw NOT_PRIMARY when another broker has the partition. */
 public interface LocalPartitions {
@@ -26,6 +28,10 @@ public interface LocalPartitions {
     OffsetLedger offsets(PartitionRef ref, long incarnation);
 
     <R> R claims(PartitionRef ref, long incarnation, int groupId, ClaimCall<R> call, Deadline deadline);
+
+    /** Ends where a read would need a bookie. Never waits; null unless the partition is open here. */
+    @Nullable
+    Slice readFromMemory(PartitionRef ref, long incarnation, long fromOffset, int maxMessages, long maxBytes);
 
     /** Another broker has changed the catalog: what is asked for from now on may be new. */
     void catalogChanged();

@@ -55,7 +55,11 @@ final class PeerCall extends ClientStreamTracer {
         if (write && sent && !REFUSED_UNSEEN.contains(e.getStatus().getCode())) {
             return mayBeStored(e);
         }
-        // Nothing was done, or it was a question: whoever owns the partition then can be asked again.
+        return unreachable(e);
+    }
+
+    /** Nothing was done, or it was a question: whoever owns the partition then can be asked again. */
+    static KeptlogException unreachable(StatusRuntimeException e) {
         return new KeptlogException(
                 ErrorCode.NOT_PRIMARY,
                 "The broker that owns the partition cannot be reached ("

@@ -4,6 +4,7 @@ package io.keptlog.cluster.peer;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import com.github.benmanes.caffeine.cache.LoadingCache;
 import com.github.benmanes.caffeine.cache.RemovalCause;
+import com.google.protobuf.Parser;
 import io.grpc.ChannelCredentials;
 import io.grpc.ConnectivityState;
 import io.grpc.ManagedChannel;
@@ -13,15 +14,19 @@ import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.ClientCalls;
 import io.keptlog.cluster.peer.proto.AppendReply;
 import io.keptlog.cluster.peer.proto.AppendRequest;
+import io.keptlog.cluster.peer.proto.ClaimsRequest;
 import io.keptlog.cluster.peer.proto.ConsumerOffset;
 import io.keptlog.cluster.peer.proto.ConsumerOffsetRequest;
 import io.keptlog.cluster.peer.proto.ConsumerRequest;
 import io.keptlog.cluster.peer.proto.DeleteSegmentsRequest;
+import io.keptlog.cluster.peer.proto.ManyReply;
+import io.keptlog.cluster.peer.proto.ManyRequest;
 import io.keptlog.cluster.peer.proto.Nothing;
 import io.keptlog.cluster.peer.proto.OffsetAtRequest;
 import io.keptlog.cluster.peer.proto.OffsetRequest;
 import io.keptlog.cluster.peer.proto.PeerGrpc;
 import io.keptlog.cluster.peer.proto.ReadRequest;
+import io.keptlog.cluster.peer.proto.Report;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
@@ -44,6 +49,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -67,10 +73,10 @@ public final class PeerClient implements AutoCloseable {
             .removalListener((@Nullable String address, @Nullable ManagedChannel channel, RemovalCause cause) ->
                     Objects.requireNonNull(channel).shutdown())
             .build(this::open);
-    private final LoadingCache<String, AppendBatcher> batchers = Caffeine.newBuilder()
+    private final LoadingCache<String, Batchers> batchers = Caffeine.newBuilder()
             .expireAfterAccess(UNUSED_MAX)
             .executor(Runnable::run)
-            .build(this::newBatcher);
+            .build(this::newBatchers);
 
     /**
      * @param credentials TLS, or {@link io.grpc.InsecureChannelCredentials}
@@ -101,11 +107,24 @@ public final class PeerClient implements AutoCloseable {
                 .build();
     }
 
-    private AppendBatcher newBatcher(String address) {
-        return new AppendBatcher(
+    /** @param queues receives and deletes, which may be repeated after a broken connection */
+    private record Batchers(CallBatcher<AppendReply> appends, CallBatcher<Report> claims, CallBatcher<Report> queues) {}
+
+    private Batchers newBatchers(String address) {
+        return new Batchers(
+                newBatcher(address, PeerGrpc.getAppendManyMethod(), AppendReply.parser(), true),
+                newBatcher(address, PeerGrpc.getClaimsManyMethod(), Report.parser(), true),
+                newBatcher(address, PeerGrpc.getClaimsManyMethod(), Report.parser(), false));
+    }
+
+    private <A> CallBatcher<A> newBatcher(
+            String address, MethodDescriptor<ManyRequest, ManyReply> method, Parser<A> parser, boolean write) {
+        return new CallBatcher<>(
                 (request, call, replies) -> ClientCalls.asyncServerStreamingCall(
-                        channel(address).newCall(PeerGrpc.getAppendManyMethod(), call.options()), request, replies),
-                AppendBatcher.LINGER);
+                        channel(address).newCall(method, call.options()), request, replies),
+                parser,
+                write,
+                CallBatcher.LINGER);
     }
 
     private <Q, A> A write(String address, MethodDescriptor<Q, A> method, Q request, Deadline deadline) {
@@ -181,7 +200,8 @@ public final class PeerClient implements AutoCloseable {
     public Stored append(String address, PartitionSpec spec, MessageBatch batch, Deadline deadline) {
         AppendRequest request = PeerCodec.append(spec, batch);
         AppendReply reply = batchers.get(address)
-                .append(request, deadline, () -> write(address, methodFor(request), request, deadline));
+                .appends()
+                .call(request, deadline, () -> write(address, methodFor(request), request, deadline));
         return new Stored(
                 reply.getBaseOffset(),
                 reply.getEndOffset(),
@@ -271,9 +291,14 @@ public final class PeerClient implements AutoCloseable {
 
     public <R> R claims(String address, PartitionSpec spec, int groupId, ClaimCall<R> call, Deadline deadline) {
         boolean write = call instanceof ClaimCall.Claim || call instanceof ClaimCall.Settling;
-        return ClaimCodec.reply(
-                call(address, PeerGrpc.getClaimsMethod(), ClaimCodec.request(spec, groupId, call), deadline, write),
-                call);
+        ClaimsRequest request = ClaimCodec.request(spec, groupId, call);
+        Supplier<Report> alone = () -> call(address, PeerGrpc.getClaimsMethod(), request, deadline, write);
+        if (write || call instanceof ClaimCall.Receive || call instanceof ClaimCall.Delete) {
+            Batchers shared = batchers.get(address);
+            return ClaimCodec.reply((write ? shared.claims() : shared.queues()).call(request, deadline, alone), call);
+        }
+        // A long poll would make its broker look busy all the time, and the other calls are rare.
+        return ClaimCodec.reply(alone.get(), call);
     }
 
     public List<LedgerReplication> ledgers(String address, PartitionSpec spec, Deadline deadline) {

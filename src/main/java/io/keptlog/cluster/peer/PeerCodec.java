@@ -3,6 +3,7 @@ package io.keptlog.cluster.peer;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Parser;
 import com.google.protobuf.UnsafeByteOperations;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -186,6 +187,15 @@ final class PeerCodec {
                         ? new Gap(gap.getFromOffset(), gap.getToOffset(), Gap.Reason.valueOf(gap.getReason()))
                         : null,
                 () -> {});
+    }
+
+    /** For a message inside another one. */
+    static <T> T parse(Parser<T> parser, ByteString bytes) {
+        try {
+            return parser.parseFrom(bytes);
+        } catch (InvalidProtocolBufferException e) {
+            throw new IllegalStateException("another broker has sent a message that cannot be read", e);
+        }
     }
 
     // --- small values ---

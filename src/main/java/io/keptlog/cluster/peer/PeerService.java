@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.peer;
 
+import com.google.common.primitives.Longs;
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.Parser;
 import io.grpc.Context;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import io.keptlog.cluster.ledgers.OffsetLedger;
-import io.keptlog.cluster.peer.proto.AppendManyReply;
-import io.keptlog.cluster.peer.proto.AppendManyRequest;
 import io.keptlog.cluster.peer.proto.AppendReply;
 import io.keptlog.cluster.peer.proto.AppendRequest;
 import io.keptlog.cluster.peer.proto.ClaimsRequest;
@@ -17,6 +18,8 @@ import io.keptlog.cluster.peer.proto.ConsumerRequest;
 import io.keptlog.cluster.peer.proto.DeleteSegmentsRequest;
 import io.keptlog.cluster.peer.proto.Evidence;
 import io.keptlog.cluster.peer.proto.LogStatus;
+import io.keptlog.cluster.peer.proto.ManyReply;
+import io.keptlog.cluster.peer.proto.ManyRequest;
 import io.keptlog.cluster.peer.proto.Nothing;
 import io.keptlog.cluster.peer.proto.Offset;
 import io.keptlog.cluster.peer.proto.OffsetAtRequest;
@@ -33,11 +36,13 @@ import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.Appended;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
@@ -49,6 +54,9 @@ public final class PeerService extends PeerGrpc.PeerImplBase {
     private static final Logger LOG = LoggerFactory.getLogger(PeerService.class);
     /** The reply needs a part of the caller's time. */
     private static final long RETURN_NANOS = TimeUnit.MILLISECONDS.toNanos(150);
+
+    /** The caller holds them outside its budget for reads, for as long as it writes one reply. */
+    private static final int GRANT_MESSAGES_MAX_BYTES = 16 << 10;
 
     private final LocalPartitions partitions;
     private final Function<PartitionSpec, KeptDepth> auditedCopies;
@@ -141,18 +149,27 @@ public final class PeerService extends PeerGrpc.PeerImplBase {
     }
 
     @Override
-    public void appendMany(AppendManyRequest request, StreamObserver<AppendManyReply> replies) {
+    public void appendMany(ManyRequest request, StreamObserver<ManyReply> replies) {
+        answerMany(request, replies, AppendRequest.parser(), this::store);
+    }
+
+    private <Q> void answerMany(
+            ManyRequest request,
+            StreamObserver<ManyReply> replies,
+            Parser<Q> parser,
+            BiFunction<Q, Deadline, MessageLite> work) {
         // Without a handler, a reply to a caller that has left would throw.
-        ((ServerCallStreamObserver<AppendManyReply>) replies).setOnCancelHandler(() -> {});
+        ((ServerCallStreamObserver<ManyReply>) replies).setOnCancelHandler(() -> {});
         long ofCallNanos = deadline().remainingNanos() + RETURN_NANOS;
         try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
-            for (int i = 0; i < request.getAppendsCount(); i++) {
-                AppendManyRequest.Append append = request.getAppends(i);
-                Deadline deadline = deadline(ofCallNanos - append.getEarlierNanos());
-                var result = AppendManyReply.newBuilder().setIndex(i);
+            for (int i = 0; i < request.getPartsCount(); i++) {
+                ManyRequest.Part part = request.getParts(i);
+                Deadline deadline = deadline(ofCallNanos - part.getEarlierNanos());
+                var result = ManyReply.newBuilder().setIndex(i);
                 threads.execute(() -> {
                     try {
-                        result.setStored(store(append.getRequest(), deadline));
+                        result.setReply(work.apply(PeerCodec.parse(parser, part.getRequest()), deadline)
+                                .toByteString());
                     } catch (RuntimeException e) {
                         result.setRefusal(PeerCodec.reason(explained(e, partitions::current)));
                     }
@@ -286,15 +303,43 @@ public final class PeerService extends PeerGrpc.PeerImplBase {
     @Override
     public void claims(ClaimsRequest request, StreamObserver<Report> reply) {
         Deadline deadline = deadline();
+        answer(reply, () -> step(request, deadline));
+    }
+
+    @Override
+    public void claimsMany(ManyRequest request, StreamObserver<ManyReply> replies) {
+        answerMany(request, replies, ClaimsRequest.parser(), this::step);
+    }
+
+    private Report step(ClaimsRequest request, Deadline deadline) {
         Partition partition = request.getPartition();
-        answer(
-                reply,
-                () -> ClaimCodec.reply(partitions.claims(
-                        PeerCodec.ref(partition),
-                        partition.getIncarnation(),
-                        request.getGroupId(),
-                        ClaimCodec.call(request),
-                        deadline)));
+        Object result = partitions.claims(
+                PeerCodec.ref(partition),
+                partition.getIncarnation(),
+                request.getGroupId(),
+                ClaimCodec.call(request),
+                deadline);
+        Report reply = ClaimCodec.reply(result);
+        return result instanceof Grant grant && !grant.isEmpty()
+                ? withMessages(reply, partition, grant.offsets())
+                : reply;
+    }
+
+    /** Saves the caller a read. This neither waits nor fails, because only the caller can take the grant back. */
+    private Report withMessages(Report reply, Partition partition, long[] offsets) {
+        long first = Longs.min(offsets);
+        int count = Math.clamp(Longs.max(offsets) - first + 1, 1, Integer.MAX_VALUE);
+        try (var slice = partitions.readFromMemory(
+                PeerCodec.ref(partition), partition.getIncarnation(), first, count, GRANT_MESSAGES_MAX_BYTES)) {
+            return slice == null || slice.count() < count || slice.heapBytes() > GRANT_MESSAGES_MAX_BYTES
+                    ? reply
+                    : reply.toBuilder()
+                            .setMessages(PeerCodec.slice(slice).toByteString())
+                            .build();
+        } catch (KeptlogException e) {
+            LOG.debug("a grant is sent without its messages: {}", e.reason());
+            return reply;
+        }
     }
 
     // --- for operators ---

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain.claims;
 
+import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
 import java.util.List;
 import java.util.Map;
@@ -14,9 +15,17 @@ import org.jspecify.annotations.Nullable;
  * @param deliveries for each offset, how often it was delivered, including this time
  * @param gaps messages that the group found missing since its last claim in this partition
  * @param past what happened to these messages before; null if nothing special did, and from a broker of an earlier release
+ * @param messages contains all of these, if another broker has sent them with the grant. It pins no memory, and is not
+ *     part of the JSON
  */
 public record Grant(
-        long token, long leaseMillis, long[] offsets, int[] deliveries, List<Gap> gaps, @Nullable Past past) {
+        long token,
+        long leaseMillis,
+        long[] offsets,
+        int[] deliveries,
+        List<Gap> gaps,
+        @Nullable Past past,
+        @Nullable Slice messages) {
     public static final Grant NOTHING = new Grant(0, 0, new long[0], new int[0], List.of(), null);
 
     /**
@@ -32,6 +41,14 @@ public record Grant(
         public long returnedAtMillis(long offset) {
             return returnedMillis == null ? 0 : returnedMillis.getOrDefault(offset, 0L);
         }
+    }
+
+    public Grant(long token, long leaseMillis, long[] offsets, int[] deliveries, List<Gap> gaps, @Nullable Past past) {
+        this(token, leaseMillis, offsets, deliveries, gaps, past, null);
+    }
+
+    public Grant with(Slice all) {
+        return new Grant(token, leaseMillis, offsets, deliveries, gaps, past, all);
     }
 
     public Past pastOrNone() {

@@ -8,6 +8,7 @@ import io.keptlog.storage.PartitionLog;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Reads some messages of a partition by their offsets. Neighbours are read together, and only one slice is pinned at a time. */
 public final class ChosenMessages {
@@ -18,11 +19,18 @@ public final class ChosenMessages {
 
     private final PartitionLog log;
     private final long[] offsets;
+    private final @Nullable Slice atHand;
     /** For each offset, how many messages to read from there to the last of its neighbours. */
     private final int[] spans;
 
     /** @param offsets ascending */
     ChosenMessages(PartitionLog log, long[] offsets) {
+        this(log, offsets, null);
+    }
+
+    /** @param atHand is looked at before the log, and stays open */
+    ChosenMessages(PartitionLog log, long[] offsets, @Nullable Slice atHand) {
+        this.atHand = atHand;
         this.log = log;
         this.offsets = offsets;
         spans = new int[offsets.length];
@@ -61,7 +69,7 @@ public final class ChosenMessages {
      */
     <X extends Exception> List<Slice.Gap> forEach(Visitor<X> visitor, Elsewhere<X> elsewhere) throws X {
         var gaps = new ArrayList<Slice.Gap>();
-        int next = 0;
+        int next = atHand == null ? 0 : visit(atHand, 0, visitor);
         while (next < offsets.length) {
             try (Slice slice = log.read(offsets[next], spans[next], READ_BYTES, Visibility.TOPIC)) {
                 Slice.Gap gap = slice.gap();

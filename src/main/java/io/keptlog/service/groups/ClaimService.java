@@ -155,7 +155,7 @@ public final class ClaimService {
     /** @param offsets some of the grant's, ascending */
     JobMessages messages(PartitionLog log, Grant grant, long[] offsets) {
         return new JobMessages(
-                catalog, openLogs, log, offsets, grant.pastOrNone().copies());
+                catalog, openLogs, log, offsets, grant.pastOrNone().copies(), grant.messages());
     }
 
     /** Claims and receives of a group wait in the same line. */

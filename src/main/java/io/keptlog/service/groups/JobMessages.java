@@ -8,6 +8,7 @@ import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.DeadLetterHeaders;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.RecordReader;
+import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.OpenLogs;
@@ -31,10 +32,23 @@ public final class JobMessages {
     private final PartitionLog log;
     private final long[] offsets;
     private final Map<Long, DeadLetterCopy> copies;
+    private final @Nullable Slice atHand;
 
     /** @param offsets ascending */
     public JobMessages(
             Catalog catalog, OpenLogs openLogs, PartitionLog log, long[] offsets, Map<Long, DeadLetterCopy> copies) {
+        this(catalog, openLogs, log, offsets, copies, null);
+    }
+
+    /** @param atHand as for {@link ChosenMessages} */
+    JobMessages(
+            Catalog catalog,
+            OpenLogs openLogs,
+            PartitionLog log,
+            long[] offsets,
+            Map<Long, DeadLetterCopy> copies,
+            @Nullable Slice atHand) {
+        this.atHand = atHand;
         this.catalog = catalog;
         this.openLogs = openLogs;
         this.log = log;
@@ -53,7 +67,7 @@ public final class JobMessages {
 
     /** Visits in the order of the offsets, and returns where messages were missing. */
     public <X extends Exception> List<Gap> forEach(Visitor<X> visitor) throws X {
-        return new ChosenMessages(log, offsets)
+        return new ChosenMessages(log, offsets, atHand)
                 .forEach(
                         (index, message) -> visitor.visit(index, message, message.attributes()),
                         (gap, from, to) -> gap.reason() == Gap.Reason.RECOVERY || from == to

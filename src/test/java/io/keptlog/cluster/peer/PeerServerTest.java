@@ -10,7 +10,9 @@ import static org.assertj.core.api.InstanceOfAssertFactories.type;
 import static org.assertj.core.api.SoftAssertions.assertSoftly;
 import static org.mockito.AdditionalAnswers.returnsFirstArg;
 import static org.mockito.ArgumentMatchers.any;
+import static org.mockito.ArgumentMatchers.anyInt;
 import static org.mockito.ArgumentMatchers.anyLong;
+import static org.mockito.ArgumentMatchers.eq;
 import static org.mockito.ArgumentMatchers.nullable;
 import static org.mockito.Mockito.doReturn;
 import static org.mockito.Mockito.mock;
@@ -29,11 +31,15 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.Grant;
+import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.TestKeys;
 import java.io.IOException;
+import java.lang.foreign.MemorySegment;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.security.KeyStore;
@@ -44,6 +50,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.TrustManager;
@@ -103,6 +110,80 @@ class PeerServerTest {
         // A write that leaves before the client has noticed the end of the connection may be stored, for all it knows.
         assertRefused(ErrorCode.NOT_PRIMARY, () -> client.catalogChanged(address, soon()));
         assertRefused(ErrorCode.NOT_PRIMARY, () -> deleteSegments(client, PATIENT_MILLIS));
+    }
+
+    private Grant receive(int groupId) {
+        return client.claims(
+                address,
+                partition,
+                groupId,
+                new ClaimCall.Receive(1, 10, 1 << 20, 1_000),
+                Deadline.inMillis(PATIENT_MILLIS));
+    }
+
+    private static Grant grant(long token, long... offsets) {
+        return new Grant(token, 1_000, offsets, new int[offsets.length], List.of(), null);
+    }
+
+    @Test
+    void receivesThatShareCallsGetTheirOwnResultsWhileOneHangs() throws Exception {
+        var asked = new CountDownLatch(1);
+        var stop = new CountDownLatch(1);
+        when(partitions.claims(any(), anyLong(), anyInt(), any(), any())).thenAnswer(call -> {
+            int groupId = call.getArgument(2);
+            if (groupId == 0) {
+                asked.countDown();
+                stop.await();
+            } else if (groupId % 2 == 1) {
+                throw new KeptlogException(ErrorCode.SERVER_BUSY, "busy");
+            }
+            return grant(groupId, 1);
+        });
+        start();
+        var hanging = CompletableFuture.supplyAsync(() -> receive(0), Thread::startVirtualThread);
+        asked.await();
+
+        List<CompletableFuture<Void>> others = IntStream.rangeClosed(1, 40)
+                .mapToObj(groupId -> CompletableFuture.runAsync(
+                        () -> {
+                            if (groupId % 2 == 1) {
+                                assertRefused(ErrorCode.SERVER_BUSY, () -> receive(groupId));
+                            } else {
+                                assertThat(receive(groupId).token()).isEqualTo(groupId);
+                            }
+                        },
+                        Thread::startVirtualThread))
+                .toList();
+        others.forEach(CompletableFuture::join);
+        assertThat(hanging).isNotDone();
+        stop.countDown();
+        assertThat(hanging.get().token()).isZero();
+    }
+
+    private static Slice slice(int count, int bytes, Runnable unpin) {
+        var run = new Slice.RecordRun(MemorySegment.ofArray(new byte[bytes]), 5, count, 0, 1);
+        return new Slice(List.of(run), 5, count, 9, 1, null, unpin);
+    }
+
+    @Test
+    void aGrantComesWithItsMessagesOnlyIfAllAreSmallAndInMemory() {
+        var open = new CountDownLatch(3);
+        when(partitions.claims(any(), anyLong(), anyInt(), any(), any())).thenReturn(grant(1, 7, 5));
+        when(partitions.readFromMemory(any(), anyLong(), eq(5L), eq(3), anyLong()))
+                .thenReturn(slice(3, 100, open::countDown))
+                .thenReturn(slice(2, 100, open::countDown))
+                .thenReturn(slice(3, 1 << 20, open::countDown))
+                .thenReturn(null)
+                .thenThrow(new KeptlogException(ErrorCode.SERVER_BUSY, "no memory"));
+        start();
+
+        assertThat(receive(0).messages().heapBytes()).isEqualTo(100);
+        for (String reason : List.of("one is not cached", "too large", "the partition has moved", "no memory")) {
+            Grant grant = receive(0);
+            assertThat(grant.offsets()).as(reason).containsExactly(7, 5);
+            assertThat(grant.messages()).as(reason).isNull();
+        }
+        assertThat(open.getCount()).isZero();
     }
 
     @Test

@@ -5,6 +5,7 @@ import static io.keptlog.service.ServiceFixture.id;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.verifyNoInteractions;
 
 import io.keptlog.claims.ClaimCoordinator;
 import io.keptlog.claims.ClaimEnvironment;
@@ -12,6 +13,7 @@ import io.keptlog.claims.ClaimRouter;
 import io.keptlog.claims.GroupActions;
 import io.keptlog.claims.Now;
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
@@ -29,6 +31,7 @@ import io.keptlog.service.groups.ClaimService.Claimed;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.InMemoryReports;
+import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.file.DataDirectory;
 import io.keptlog.storage.file.SimulatedFiles;
 import io.keptlog.storage.journal.FileOffsetStore;
@@ -228,6 +231,20 @@ class ClaimServiceTest {
         claims = new ClaimService(mixed, fixture.openLogs, null, fixture.starts, readers, LONG);
         Refusal.expect(ErrorCode.UPGRADE_IN_PROGRESS, () -> claim(Duration.ZERO, null));
         Refusal.expect(ErrorCode.UPGRADE_IN_PROGRESS, () -> claims.unblock(GROUP, 0, new ClaimCall.Unblock(0, true)));
+    }
+
+    @Test
+    void messagesThatAreAtHandAreNotReadAgain() {
+        produce(0, "a", "b", "c", "d");
+        PartitionLog unused = mock();
+        try (var atHand = fixture.log(0).read(0, 4, 1 << 20, Visibility.TOPIC)) {
+            var read = new ArrayList<Long>();
+            assertThat(new ChosenMessages(unused, new long[] {1, 3}, atHand)
+                            .forEach((index, message) -> read.add(message.offset())))
+                    .isEmpty();
+            assertThat(read).containsExactly(1L, 3L);
+        }
+        verifyNoInteractions(unused);
     }
 
     @Test

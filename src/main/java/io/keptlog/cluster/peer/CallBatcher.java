@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.peer;
 
+import com.google.protobuf.ByteString;
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.Parser;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.StreamObserver;
-import io.keptlog.cluster.peer.proto.AppendManyReply;
-import io.keptlog.cluster.peer.proto.AppendManyRequest;
-import io.keptlog.cluster.peer.proto.AppendReply;
-import io.keptlog.cluster.peer.proto.AppendRequest;
+import io.keptlog.cluster.peer.proto.ManyReply;
+import io.keptlog.cluster.peer.proto.ManyRequest;
 import io.keptlog.domain.Deadline;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -22,22 +23,26 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets the small appends for one other broker share a call, whether they come from one request or from many. While that broker has no append to answer,
- * nothing waits. Each append keeps its own deadline and result, so a slow partition delays no other. Thread-safe.
+ * Lets small requests of one kind for one other broker share a call. While that broker has none of them to answer,
+ * nothing waits. Each keeps its own deadline and result, so a slow partition delays no other. Thread-safe.
+ *
+ * @param <A> the reply to one request
  */
-final class AppendBatcher {
+final class CallBatcher<A> {
     /** About the time in which a request hands over all its batches. */
     static final Duration LINGER = Duration.ofNanos(250_000);
 
-    /** For a longer batch, a call costs little beside its bytes. */
+    /** For a longer request, a call costs little beside its bytes. */
     private static final int SMALL_BYTES = 64 << 10;
 
     private static final int CALL_MAX_BYTES = 1 << 20;
-    static final int CALL_MAX_APPENDS = 256;
+    static final int CALL_MAX_PARTS = 256;
     /** After this time an older broker may have been upgraded. */
     private static final Duration FALLBACK_TIME = Duration.ofMinutes(1);
 
     private final Caller caller;
+    private final Parser<A> replies;
+    private final boolean write;
     private final Duration linger;
     private final AtomicInteger inFlight = new AtomicInteger();
     private @Nullable SharedCall gathering;
@@ -45,36 +50,39 @@ final class AppendBatcher {
 
     /** Starts a call without waiting for it. */
     interface Caller {
-        void start(AppendManyRequest request, PeerCall call, StreamObserver<AppendManyReply> replies);
+        void start(ManyRequest request, PeerCall call, StreamObserver<ManyReply> replies);
     }
 
-    private record Append(AppendRequest request, Deadline deadline, CompletableFuture<AppendReply> reply) {}
+    private record Part(ByteString request, Deadline deadline, CompletableFuture<ByteString> reply) {}
 
-    AppendBatcher(Caller caller, Duration linger) {
+    /** @param write whether a request must not be repeated once it may have arrived */
+    CallBatcher(Caller caller, Parser<A> replies, boolean write, Duration linger) {
         this.caller = caller;
+        this.replies = replies;
+        this.write = write;
         this.linger = linger;
     }
 
-    /** @param alone makes a call for this append only */
-    AppendReply append(AppendRequest request, Deadline deadline, Supplier<AppendReply> alone) {
+    /** @param alone makes a call for this request only */
+    A call(MessageLite request, Deadline deadline, Supplier<A> alone) {
         boolean busy = inFlight.getAndIncrement() > 0;
         try {
-            return busy && request.getRecords().size() <= SMALL_BYTES && fallback.passed()
-                    ? share(new Append(request, deadline, new CompletableFuture<>()), alone)
+            return busy && request.getSerializedSize() <= SMALL_BYTES && fallback.passed()
+                    ? share(new Part(request.toByteString(), deadline, new CompletableFuture<>()), alone)
                     : alone.get();
         } finally {
             inFlight.decrementAndGet();
         }
     }
 
-    private AppendReply share(Append append, Supplier<AppendReply> alone) {
+    private A share(Part part, Supplier<A> alone) {
         SharedCall shared;
         boolean first;
         synchronized (this) {
             shared = gathering == null || gathering.full ? new SharedCall() : gathering;
             gathering = shared;
-            first = shared.appends.isEmpty();
-            shared.add(append);
+            first = shared.parts.isEmpty();
+            shared.add(part);
         }
         if (first) {
             Deadline.in(linger).parkUntil(shared::isFull);
@@ -83,11 +91,13 @@ final class AppendBatcher {
             }
             shared.start();
         }
+        part.deadline.parkUntilDone(part.reply);
         try {
-            return append.deadline.get(append.reply);
+            return PeerCodec.parse(replies, part.deadline.get(part.reply));
         } catch (TimeoutException e) {
             // The call may still leave, for the sake of the others.
-            throw PeerCall.mayBeStored(Status.DEADLINE_EXCEEDED.withCause(e).asRuntimeException());
+            StatusRuntimeException late = Status.DEADLINE_EXCEEDED.withCause(e).asRuntimeException();
+            throw write ? PeerCall.mayBeStored(late) : PeerCall.unreachable(late);
         } catch (ExecutionException e) {
             StatusRuntimeException failure =
                     Status.fromThrowable(e).asRuntimeException(Status.trailersFromThrowable(e));
@@ -100,8 +110,8 @@ final class AppendBatcher {
     }
 
     /** Its list does not change once it has started. */
-    private final class SharedCall implements StreamObserver<AppendManyReply> {
-        private final List<Append> appends = new ArrayList<>();
+    private final class SharedCall implements StreamObserver<ManyReply> {
+        private final List<Part> parts = new ArrayList<>();
         private final Thread starter = Thread.currentThread();
         private int bytes;
         private volatile boolean full;
@@ -111,27 +121,27 @@ final class AppendBatcher {
             return full;
         }
 
-        void add(Append append) {
-            appends.add(append);
-            bytes += append.request.getRecords().size();
-            if (appends.size() == CALL_MAX_APPENDS || bytes >= CALL_MAX_BYTES) {
+        void add(Part part) {
+            parts.add(part);
+            bytes += part.request.size();
+            if (parts.size() == CALL_MAX_PARTS || bytes >= CALL_MAX_BYTES) {
                 full = true;
                 LockSupport.unpark(starter);
             }
         }
 
         void start() {
-            var request = AppendManyRequest.newBuilder();
-            Deadline last = appends.getFirst().deadline;
-            for (Append append : appends) {
-                last = append.deadline.atNanos() - last.atNanos() > 0 ? append.deadline : last;
+            var request = ManyRequest.newBuilder();
+            Deadline last = parts.getFirst().deadline;
+            for (Part part : parts) {
+                last = part.deadline.atNanos() - last.atNanos() > 0 ? part.deadline : last;
             }
-            for (Append append : appends) {
-                request.addAppendsBuilder()
-                        .setRequest(append.request)
-                        .setEarlierNanos(last.atNanos() - append.deadline.atNanos());
+            for (Part part : parts) {
+                request.addPartsBuilder()
+                        .setRequest(part.request)
+                        .setEarlierNanos(last.atNanos() - part.deadline.atNanos());
             }
-            call = new PeerCall(last, true);
+            call = new PeerCall(last, write);
             try {
                 caller.start(request.build(), call, this);
             } catch (RuntimeException e) {
@@ -144,10 +154,10 @@ final class AppendBatcher {
         }
 
         @Override
-        public void onNext(AppendManyReply result) {
-            CompletableFuture<AppendReply> reply = appends.get(result.getIndex()).reply;
-            if (result.hasStored()) {
-                reply.complete(result.getStored());
+        public void onNext(ManyReply result) {
+            CompletableFuture<ByteString> reply = parts.get(result.getIndex()).reply;
+            if (result.hasReply()) {
+                reply.complete(result.getReply());
             } else {
                 reply.completeExceptionally(PeerCodec.status(result.getRefusal()));
             }
@@ -155,12 +165,12 @@ final class AppendBatcher {
 
         @Override
         public void onError(Throwable failure) {
-            appends.forEach(append -> append.reply.completeExceptionally(failure));
+            parts.forEach(part -> part.reply.completeExceptionally(failure));
         }
 
         @Override
         public void onCompleted() {
-            if (appends.stream().anyMatch(append -> !append.reply.isDone())) {
+            if (parts.stream().anyMatch(part -> !part.reply.isDone())) {
                 onError(Status.INTERNAL.asRuntimeException());
             }
         }

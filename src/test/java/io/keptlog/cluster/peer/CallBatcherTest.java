@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
-import io.keptlog.cluster.peer.proto.AppendManyReply;
-import io.keptlog.cluster.peer.proto.AppendManyRequest;
 import io.keptlog.cluster.peer.proto.AppendReply;
 import io.keptlog.cluster.peer.proto.AppendRequest;
+import io.keptlog.cluster.peer.proto.ManyReply;
+import io.keptlog.cluster.peer.proto.ManyRequest;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
@@ -24,20 +24,24 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 @Timeout(60)
-class AppendBatcherTest {
+class CallBatcherTest {
     private static final long PATIENT_MILLIS = 50_000;
 
     private final BlockingQueue<Call> calls = new LinkedBlockingQueue<>();
     private final CompletableFuture<AppendReply> firstReply = new CompletableFuture<>();
-    private final AppendBatcher batcher = new AppendBatcher(
-            (request, call, replies) -> calls.add(new Call(request, call, replies)), Duration.ofMinutes(1));
+    private final CallBatcher<AppendReply> batcher = new CallBatcher<>(
+            (request, call, replies) -> calls.add(new Call(request, call, replies)),
+            AppendReply.parser(),
+            true,
+            Duration.ofMinutes(1));
 
-    private record Call(AppendManyRequest request, PeerCall progress, StreamObserver<AppendManyReply> replies) {
-        AppendManyReply.Builder resultOf(int number) {
-            List<Integer> numbers = request.getAppendsList().stream()
-                    .map(append -> append.getRequest().getCount())
+    private record Call(ManyRequest request, PeerCall progress, StreamObserver<ManyReply> replies) {
+        ManyReply.Builder resultOf(int number) {
+            List<Integer> numbers = request.getPartsList().stream()
+                    .map(part -> PeerCodec.parse(AppendRequest.parser(), part.getRequest())
+                            .getCount())
                     .toList();
-            return AppendManyReply.newBuilder().setIndex(numbers.indexOf(number));
+            return ManyReply.newBuilder().setIndex(numbers.indexOf(number));
         }
     }
 
@@ -46,7 +50,7 @@ class AppendBatcherTest {
     void keepTheOwnerBusy() throws Exception {
         var sent = new CompletableFuture<Void>();
         Thread.startVirtualThread(
-                () -> batcher.append(AppendRequest.getDefaultInstance(), Deadline.inMillis(PATIENT_MILLIS), () -> {
+                () -> batcher.call(AppendRequest.getDefaultInstance(), Deadline.inMillis(PATIENT_MILLIS), () -> {
                     sent.complete(null);
                     return firstReply.join();
                 }));
@@ -65,7 +69,7 @@ class AppendBatcherTest {
     /** The offset or the error's code. A call of its own stores it at its number. */
     private Object append(int number, long millis) {
         try {
-            return batcher.append(
+            return batcher.call(
                             AppendRequest.newBuilder().setCount(number).build(),
                             Deadline.inMillis(millis),
                             () -> at(number))
@@ -77,7 +81,7 @@ class AppendBatcherTest {
 
     /** Append 0 has no time. */
     private List<CompletableFuture<Object>> fillACall() {
-        return IntStream.range(0, AppendBatcher.CALL_MAX_APPENDS)
+        return IntStream.range(0, CallBatcher.CALL_MAX_PARTS)
                 .mapToObj(number -> CompletableFuture.supplyAsync(
                         () -> append(number, number == 0 ? 0 : PATIENT_MILLIS), Thread::startVirtualThread))
                 .toList();
@@ -88,10 +92,10 @@ class AppendBatcherTest {
         var results = fillACall();
         Call call = calls.take();
         call.progress.outboundHeaders();
-        assertThat(call.request.getAppendsCount()).isEqualTo(results.size());
+        assertThat(call.request.getPartsCount()).isEqualTo(results.size());
         assertThat(results.get(0).get()).isEqualTo(ErrorCode.PRODUCE_TIMEOUT);
 
-        call.replies.onNext(call.resultOf(1).setStored(at(77)).build());
+        call.replies.onNext(call.resultOf(1).setReply(at(77).toByteString()).build());
         call.replies.onNext(call.resultOf(2)
                 .setRefusal(PeerCodec.reason(new KeptlogException(ErrorCode.SEQUENCE_GAP, "gap")))
                 .build());
