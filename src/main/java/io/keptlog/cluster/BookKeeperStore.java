@@ -165,7 +165,7 @@ public final class BookKeeperStore implements AutoCloseable {
                 .map(login -> new FitnessCheck(
                         brokers,
                         clock,
-                        new NodeClocks(settings.nodes(), this::brokerNames, login),
+                        new NodeClocks(self.name(), settings.nodes(), this::brokerNames, login),
                         "Node " + self.name()))
                 .orElseGet(() -> new FitnessCheck(
                         brokers,

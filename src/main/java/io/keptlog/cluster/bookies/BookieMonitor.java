@@ -101,6 +101,11 @@ public final class BookieMonitor implements AutoCloseable {
                 UNVERIFIED_ASKED_EVERY);
     }
 
+    /** Whether a bookie's metric of this name is of any use to a broker. */
+    public static boolean reads(String metric) {
+        return SAMPLE.matcher(metric + " 0").matches();
+    }
+
     public void start() {
         task.start(Duration.ZERO);
         connections.start(STALLED_DROPPED_EVERY);
@@ -127,7 +132,10 @@ public final class BookieMonitor implements AutoCloseable {
         var all = live.stream()
                 .map(bookie -> CompletableFuture.runAsync(() -> ask(bookie), executor))
                 .toArray(CompletableFuture[]::new);
-        underReplicated = registered.underReplicated(UNDER_REPLICATED_COUNTED_MAX);
+        // Only AutoRecovery marks ledgers, and nodes run none.
+        if (NodeLogin.current().isEmpty()) {
+            underReplicated = registered.underReplicated(UNDER_REPLICATED_COUNTED_MAX);
+        }
         try {
             // Each request has its own deadline; this one limits the wait for a turn.
             Deadline.in(BookieAdminClient.ANSWER.plusSeconds(1).multipliedBy(2L + live.size() / AT_ONCE))

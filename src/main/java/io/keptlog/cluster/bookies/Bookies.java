@@ -6,6 +6,7 @@ import com.google.common.base.Equivalence;
 import com.google.common.base.Throwables;
 import com.google.common.collect.Maps;
 import com.google.common.collect.Sets;
+import io.keptlog.cluster.metadata.ChangeWatch;
 import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.QuorumPolicy;
@@ -41,10 +42,14 @@ public final class Bookies {
     private static final Logger LOG = LoggerFactory.getLogger(Bookies.class);
     /** Every partition asks several times a second, and all of them share one request to the metadata store. */
     private static final long FRESH_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
+    /** A listing also makes the client fetch the addresses that it has failed to read before. */
+    private static final long UNCHANGED_NANOS = TimeUnit.SECONDS.toNanos(5);
+
     /** BookKeeper's placement tries random bookies, so a second attempt may find what the first did not. */
     private static final int PLACEMENT_ATTEMPTS = 3;
 
     private final KeptlogBookKeeper bookKeeper;
+    private final ChangeWatch changes;
     private final BookieRacks racks;
     private final LeavingBookies leaving;
     private final AwayMembers away;
@@ -59,13 +64,16 @@ public final class Bookies {
 
     private record Listed(CompletableFuture<Set<String>> writable, CompletableFuture<Set<String>> live, long atNanos) {}
 
+    /** @param changes of the writable and the read-only bookies */
     public Bookies(
             KeptlogBookKeeper bookKeeper,
+            ChangeWatch changes,
             BookieRacks racks,
             LeavingBookies leaving,
             AwayMembers away,
             BookieLatencies latencies) {
         this.bookKeeper = bookKeeper;
+        this.changes = changes;
         this.racks = racks;
         this.leaving = leaving;
         this.away = away;
@@ -143,7 +151,7 @@ public final class Bookies {
 
     private synchronized Listed listed() {
         // While ZooKeeper is away, the client repeats every request that it is given, without end.
-        if (listed == null || (listed.live().isDone() && System.nanoTime() - listed.atNanos() > FRESH_NANOS)) {
+        if (listed == null || (listed.live().isDone() && isOutdated(listed))) {
             var writable = registrations().getWritableBookies().thenApply(Bookies::names);
             var readOnly = registrations().getReadOnlyBookies().thenApply(Bookies::names);
             listed = new Listed(
@@ -152,6 +160,12 @@ public final class Bookies {
                     System.nanoTime());
         }
         return listed;
+    }
+
+    private boolean isOutdated(Listed last) {
+        long ageNanos = System.nanoTime() - last.atNanos();
+        return ageNanos > FRESH_NANOS
+                && (changes.mayHaveChanged() || last.live().isCompletedExceptionally() || ageNanos > UNCHANGED_NANOS);
     }
 
     public static List<String> names(List<BookieId> bookies) {

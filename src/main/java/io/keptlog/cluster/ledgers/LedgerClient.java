@@ -13,6 +13,7 @@ import io.keptlog.cluster.bookies.Bookies;
 import io.keptlog.cluster.bookies.LeavingBookies;
 import io.keptlog.cluster.bookies.LedgerTraffic;
 import io.keptlog.cluster.bookies.RackPolicy;
+import io.keptlog.cluster.metadata.ChangeWatch;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.cluster.metadata.ZooKeeperConnection;
 import io.keptlog.cluster.support.ClusterErrors;
@@ -110,8 +111,10 @@ public final class LedgerClient implements AutoCloseable {
         conf.setDelayEnsembleChange(true);
         conf.setClientConnectTimeoutMillis(2_000);
         conf.setUseV2WireProtocol(true);
-        conf.setNumIOThreads(2);
-        conf.setNumWorkerThreads(4);
+        // One thread serves several bookies and ledgers each time it wakes, so a small machine is faster with few.
+        int halfOfTheCores = Runtime.getRuntime().availableProcessors() / 2;
+        conf.setNumIOThreads(Math.clamp(halfOfTheCores, 1, 2));
+        conf.setNumWorkerThreads(Math.clamp(halfOfTheCores, 1, 4));
         // New ensembles avoid a bookie that keeps failing for a while.
         conf.enableBookieHealthCheck();
         conf.setBookieHealthCheckInterval(5, TimeUnit.SECONDS);
@@ -140,7 +143,10 @@ public final class LedgerClient implements AutoCloseable {
             zooKeeper.close();
             throw e;
         }
-        bookies = new Bookies(bookKeeper, racks, leaving, away, latencies);
+        String available =
+                ZKMetadataDriverBase.resolveZkLedgersRootPath(conf) + "/" + BookKeeperConstants.AVAILABLE_NODE;
+        var registrations = new ChangeWatch(zooKeeper, available, available + "/" + BookKeeperConstants.READONLY);
+        bookies = new Bookies(bookKeeper, registrations, racks, leaving, away, latencies);
         traffic = new LedgerTraffic(
                 bookKeeper, away, (ledgerId, entryId) -> badCopies.met(ledgerId, new BadCopies.Span(entryId, entryId)));
         bookKeeper.sendThrough(traffic);

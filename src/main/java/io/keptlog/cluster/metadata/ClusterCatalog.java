@@ -59,6 +59,7 @@ public final class ClusterCatalog implements Catalog {
     private static final String GUARANTEE_WRITE_QUORUM = "guarantee_write_quorum";
 
     private final ClusterMetadata metadata;
+    private final ChangeWatch watch;
     private final InstantSource clock;
     private final QuorumPolicy defaultPolicy;
     private final Runnable changed;
@@ -103,6 +104,7 @@ public final class ClusterCatalog implements Catalog {
             LongSupplier partitionsMax) {
         this.partitionsMax = partitionsMax;
         this.metadata = metadata;
+        this.watch = metadata.watch(HEAD, SESSIONS);
         this.clock = clock;
         this.defaultPolicy = defaultPolicy;
         this.changed = changed;
@@ -137,6 +139,12 @@ public final class ClusterCatalog implements Catalog {
     /** Reads what other brokers have changed. Streams that have not changed stay the same objects. */
     public CatalogState refresh() {
         adopt(load());
+        return current.state();
+    }
+
+    /** As {@link #refresh}, but only as current as this broker's last sync with the store. For one thread. */
+    public CatalogState refreshIfChanged() {
+        watch.readIfChanged(this::refresh);
         return current.state();
     }
 

@@ -365,6 +365,11 @@ public final class ClusterMetadata implements AutoCloseable {
         var unused = store.registerCancellableListener(notification -> listener.accept(notification.getPath()));
     }
 
+    /** For a task that would otherwise read these paths again and again. */
+    public ChangeWatch watch(String... paths) {
+        return new ChangeWatch(store instanceof ZooKeeperStore zooKeeper ? zooKeeper.connection() : null, paths);
+    }
+
     /** The secrets in ZooKeeper, through the session of this connection. */
     public SharedSecrets secrets() {
         return new SharedSecrets(zooKeeper().connection());

@@ -34,7 +34,8 @@ final class BookieTuning {
         // This needs access to internals of the JDK.
         conf.setJournalRemovePagesFromCache(false);
         conf.setProperty("prometheusStatsHttpEnable", false);
-        conf.setStatsProviderClass(org.apache.bookkeeper.stats.prometheus.PrometheusMetricsProvider.class);
+        conf.setProperty("exposeDefaultJVMMetrics", false);
+        conf.setStatsProviderClass(BookieMetrics.class);
         network(conf, settings.self(), login);
         memory(conf, settings.heapBytes());
         disk(conf, Files.getFileStore(directory.ledgers()).getTotalSpace());
@@ -55,7 +56,7 @@ final class BookieTuning {
             BookieTls.configure(conf, login.tls());
         }
         int threads = Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 2, 8);
-        conf.setServerNumIOThreads(threads);
+        conf.setServerNumIOThreads(Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 1, 8));
         // An add only copies its entry into memory, which costs less than waking another thread.
         conf.setNumAddWorkerThreads(0);
         conf.setNumReadWorkerThreads(threads);

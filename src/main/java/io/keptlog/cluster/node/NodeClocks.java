@@ -35,12 +35,14 @@ public final class NodeClocks implements ClockWitnesses {
 
     private final List<String> nodes;
     private final Supplier<List<String>> live;
+    private final String self;
     private final StatusClient client;
 
     /** @param live the nodes with a session, also further ones */
-    public NodeClocks(List<NodeAddress> nodes, Supplier<List<String>> live, NodeLogin login) {
+    public NodeClocks(String self, List<NodeAddress> nodes, Supplier<List<String>> live, NodeLogin login) {
         this.nodes = nodes.stream().map(NodeAddress::toString).toList();
         this.live = live;
+        this.self = self;
         this.client = new StatusClient(nodes, login);
     }
 
@@ -55,6 +57,9 @@ public final class NodeClocks implements ClockWitnesses {
     }
 
     private Optional<Instant> timeOf(String node, Deadline deadline) {
+        if (node.equals(self)) {
+            return Optional.of(Instant.now());
+        }
         try {
             HttpResponse<String> reply = client.get(NodeAddress.parse(node), deadline);
             return reply.headers()

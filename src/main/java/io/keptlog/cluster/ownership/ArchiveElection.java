@@ -3,6 +3,7 @@ package io.keptlog.cluster.ownership;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.keptlog.cluster.metadata.ChangeWatch;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.cluster.ownership.Brokers.Broker;
 import io.keptlog.cluster.support.ClusterErrors;
@@ -31,6 +32,8 @@ final class ArchiveElection {
 
     private final ClusterMetadata metadata;
     private final Brokers brokers;
+    private final ChangeWatch choiceWatch;
+    private ClusterMetadata.@Nullable Value lastChoice;
     private Deadline othersFirst = Deadline.in(OTHERS_FIRST);
 
     /** The value of the lock when it was last read: the broker's id, a space, and a random text. */
@@ -39,11 +42,13 @@ final class ArchiveElection {
     ArchiveElection(ClusterMetadata metadata, Brokers brokers) {
         this.metadata = metadata;
         this.brokers = brokers;
+        this.choiceWatch = metadata.watch(CHOICE);
     }
 
     /** See {@link io.keptlog.storage.ArchivedCluster#elect}. */
     Election round(@Nullable String archiveId, boolean able) {
-        ClusterMetadata.Value stored = metadata.get(CHOICE);
+        choiceWatch.readIfChanged(() -> lastChoice = metadata.get(CHOICE));
+        ClusterMetadata.Value stored = lastChoice;
         Choice chosen = stored == null || stored.bytes().length == 0
                 ? null
                 : JsonMapper.shared().readValue(stored.bytes(), Choice.class);

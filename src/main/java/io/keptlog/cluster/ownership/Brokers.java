@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ownership;
 
+import io.keptlog.cluster.metadata.ChangeWatch;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -36,6 +37,7 @@ public final class Brokers {
             .build();
 
     private final ClusterMetadata metadata;
+    private final ChangeWatch changes;
     private final Broker self;
     private final PartitionLocks locks;
     private final SilenceReports silenceReports;
@@ -68,6 +70,7 @@ public final class Brokers {
     public Brokers(ClusterMetadata metadata, Broker self, int sessionTimeoutMillis, Consumer<String> gone) {
         this.gone = gone;
         this.metadata = metadata;
+        this.changes = metadata.watch(PATH, PAUSED);
         this.self = self;
         this.locks = new PartitionLocks(metadata, self.id());
         this.silenceReports = new SilenceReports(metadata, self);
@@ -125,7 +128,7 @@ public final class Brokers {
             lease = new Lease(before, granted * 1_000_000L);
             reportShortSession(granted);
         }
-        refresh();
+        changes.readIfChanged(this::refresh);
         return !sessionLost;
     }
 

@@ -115,7 +115,8 @@ public final class OwnershipBalancer implements AutoCloseable {
             resumed = false;
             hasShare.complete(null);
         }
-        CatalogState state = catalog.refresh();
+        // Renewing the lease has just synced with the store.
+        CatalogState state = catalog.refreshIfChanged();
         client.bookies().avoidSlow();
         ownership.open().forEach(this::maintain);
         ownership.releaseUnusedLocks();

@@ -15,6 +15,7 @@ import io.keptlog.cluster.metadata.ZooKeeperServers;
 import io.keptlog.cluster.support.NodeAddress;
 import io.keptlog.cluster.support.NodeAddress.Port;
 import io.keptlog.cluster.support.NodeLogin;
+import io.keptlog.domain.ClusterView.BookieView.BookieSignals;
 import io.keptlog.domain.ClusterView.BookieView.JournalSync;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.DepthReport.DepthCounts;
@@ -76,6 +77,7 @@ class NodeTest {
                 // With two copies, a single one that stays missing is noticed below.
                 topic = createTopic(broker, PARTITIONS, Map.of("ensemble_size", "2"));
                 send(broker, topic);
+                showsTheSignalsOfAllBookies(broker);
                 refusesStrangers(nodes);
             }
             nodes.stop(1);
@@ -169,7 +171,8 @@ class NodeTest {
                                 == 3);
             }
             String further = nodes.addresses.get(3).toString();
-            try (var clocks = new NodeClocks(nodes.listed, () -> List.of(further), nodes.login)) {
+            try (var clocks = new NodeClocks(
+                    nodes.listed.getFirst().toString(), nodes.listed, () -> List.of(further), nodes.login)) {
                 Await.until("the others would notice its silence", PATIENCE, () -> clocks.ask()
                         .get(further)
                         .isPresent());
@@ -188,6 +191,16 @@ class NodeTest {
                 }
             }
         }
+    }
+
+    private static void showsTheSignalsOfAllBookies(BookKeeperStore broker) {
+        Await.until("all bookies have answered", PATIENCE, () -> broker.replication().bookies().stream()
+                .allMatch(bookie -> bookie.signals().status() == BookieSignals.Status.UP));
+        assertThat(broker.replication().bookies()).hasSize(3).allSatisfy(bookie -> {
+            assertThat(bookie.signals().forceWriteQueue()).isNotNull();
+            assertThat(bookie.signals().addsInProgress()).isNotNull();
+            assertThat(bookie.signals().diskUsed()).isBetween(0.0, 1.0);
+        });
     }
 
     @Test
