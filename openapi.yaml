@@ -564,6 +564,61 @@ paths:
       summary: Set a bookie's rack
       tags:
       - Cluster
+  /calls:
+    post:
+      description: "Carries up to 64 calls that send events, claim, or acknowledge,\
+        \ extend or release a claim, for any topics and groups. They run in parallel,\
+        \ and each has the permissions, limits and answer of a request of its own.\
+        \ docs/formats.md describes both bodies."
+      operationId: makeCalls
+      requestBody:
+        content:
+          application/vnd.keptlog.calls:
+            example: |
+              /streams/orders/topics/events/events 5
+              Content-Type: text/plain
+
+              hello
+            schema:
+              type: string
+        description: "For each call, a line with its path and the length of its body,\
+          \ its headers, an empty line, and its body. At most 2 MiB."
+        required: true
+      responses:
+        "200":
+          content:
+            application/vnd.keptlog.calls:
+              schema:
+                type: string
+                format: binary
+          description: "The answers, as they become ready. Each has a line with the\
+            \ index of its call, its status, the length of its body and the milliseconds\
+            \ that it took, then its headers, an empty line, and its body. A call\
+            \ without an answer may have been carried out."
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Make several calls in one request
+      tags:
+      - Events
   /clients:
     get:
       description: Needs read_servers. A client is a user at an address that made
@@ -3037,6 +3092,13 @@ paths:
           format: int64
           maximum: 4294967295
           minimum: 0
+      - description: "With true, nothing is claimed: the reply is 204 as soon as a\
+          \ claim is worth trying, or when the wait is over. Such a request can be\
+          \ abandoned at any time."
+        in: query
+        name: wait_only
+        schema:
+          type: boolean
       - description: "Instead of max_messages: further messages that the worker may\
           \ never begin. If the lease runs out, the delivery counts for none of them.\
           \ More than 999 counts as 999."

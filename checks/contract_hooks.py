@@ -13,7 +13,7 @@ def map_query(context, query):
     return query
 
 
-@schemathesis.serializer("application/x-ndjson")
+@schemathesis.serializer("application/x-ndjson", "application/vnd.keptlog.calls")
 def lines(context, value):
     """Lines as they are; whatever else it makes up is sent as one line of JSON."""
     if isinstance(value, bytes):

@@ -56,6 +56,7 @@ paths:
         - {name: payload, in: query, description: base64 gives the exact bytes of every payload., schema: {type: string, enum: [base64]}}
         - {name: ack, in: query, description: "A claim to acknowledge first, with all its messages that were not released; empty for none. If that fails, nothing is claimed.", schema: {type: string}}
         - {name: prefer_partition, in: query, description: "Try this partition first, and the others if it has no work or does not exist. Name each partition in turn, or the others may wait.", schema: {type: integer, format: int64, minimum: 0, maximum: 4294967295}}
+        - {name: wait_only, in: query, description: "With true, nothing is claimed: the reply is 204 as soon as a claim is worth trying, or when the wait is over. Such a request can be abandoned at any time.", schema: {type: boolean}}
         - {name: prefetch, in: query, description: "Instead of max_messages: further messages that the worker may never begin. If the lease runs out, the delivery counts for none of them. More than 999 counts as 999.", schema: {type: integer, format: int32, minimum: 0}}
       responses:
         "200":
@@ -666,6 +667,28 @@ paths:
           content:
             application/json: {schema: {$ref: "#/components/schemas/PolledMessages"}}
   # An inbox gets its bodies from sendEvents, and a read link its parameters and its reply from readEvents.
+  /calls:
+    post:
+      operationId: makeCalls
+      tags: [Events]
+      summary: Make several calls in one request
+      description: >-
+        Carries up to 64 calls that send events, claim, or acknowledge, extend or release a claim, for any topics and groups. They run in
+        parallel, and each has the permissions, limits and answer of a request of its own. docs/formats.md describes both bodies.
+      requestBody:
+        required: true
+        description: For each call, a line with its path and the length of its body, its headers, an empty line, and its body. At most 2 MiB.
+        content:
+          application/vnd.keptlog.calls:
+            schema: {type: string}
+            example: "/streams/orders/topics/events/events 5\nContent-Type: text/plain\n\nhello\n"
+      responses:
+        "200":
+          description: >-
+            The answers, as they become ready. Each has a line with the index of its call, its status, the length of its body and the milliseconds that it took, then its headers, an empty line,
+            and its body. A call without an answer may have been carried out.
+          content:
+            application/vnd.keptlog.calls: {schema: {type: string, format: binary}}
   /inboxes/{secret}:
     get:
       operationId: testInbox

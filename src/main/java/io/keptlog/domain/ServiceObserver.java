@@ -22,6 +22,9 @@ public interface ServiceObserver {
     /** A worker got these messages in a claim. */
     default void claimed(int messages) {}
 
+    /** One request has carried so many calls. */
+    default void sharedCalls(int calls) {}
+
     /** A poll could not store its consumer's offset. */
     default void autoCommitFailed() {}
 

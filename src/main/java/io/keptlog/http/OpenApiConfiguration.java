@@ -80,6 +80,7 @@ class OpenApiConfiguration {
             "listOptions",
             "exportDefinitions",
             "listAllConsumerGroups",
+            "makeCalls",
             "logout");
 
     /** Operations that read or wait for storage, which can fail or time out with an unknown outcome. */

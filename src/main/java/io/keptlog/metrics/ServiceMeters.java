@@ -29,6 +29,7 @@ public final class ServiceMeters implements ServiceObserver {
     private final Produced dispatched;
     private final Counter polled;
     private final Counter claimed;
+    private final Counter sharedCalls;
     private final Counter autoCommitFailed;
     private final Map<Gap.Reason, Counter> segmentsDeleted = new EnumMap<>(Gap.Reason.class);
     private final Map<Gap.Reason, Counter> bytesDeleted = new EnumMap<>(Gap.Reason.class);
@@ -45,6 +46,10 @@ public final class ServiceMeters implements ServiceObserver {
         dispatched = produced(UNACKNOWLEDGED);
         polled = counter("keptlog.polled.messages", null, "Messages returned by polls");
         claimed = counter("keptlog.claimed.messages", null, "Messages handed out in claims");
+        sharedCalls = counter(
+                "keptlog.shared.calls",
+                null,
+                "Calls that came in a POST /calls. The meters of HTTP requests count each under its own route");
         autoCommitFailed = counter(
                 "keptlog.auto.commit.failed",
                 null,
@@ -132,6 +137,11 @@ public final class ServiceMeters implements ServiceObserver {
     @Override
     public void claimed(int messages) {
         claimed.increment(messages);
+    }
+
+    @Override
+    public void sharedCalls(int calls) {
+        sharedCalls.increment(calls);
     }
 
     @Override

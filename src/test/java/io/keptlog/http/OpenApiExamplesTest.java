@@ -3,6 +3,7 @@ package io.keptlog.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.system.harness.Calls;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import java.math.BigDecimal;
@@ -207,6 +208,13 @@ class OpenApiExamplesTest {
         if (!schema.isMissingNode()) {
             body = example(api, schema).toString();
             headers.addAll(List.of("Content-Type", Client.JSON));
+        } else if (operation.name().equals("makeCalls")) {
+            body = operation
+                    .described()
+                    .at("/requestBody/content")
+                    .findValue("example")
+                    .asString();
+            return Calls.answers(root.send(method, path, body)).getFirst();
         }
         return root.send(method, path + query, body, headers.toArray(String[]::new));
     }

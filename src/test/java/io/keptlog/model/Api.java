@@ -2,6 +2,7 @@
 package io.keptlog.model;
 
 import io.keptlog.model.server.Server;
+import io.keptlog.system.harness.Calls;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import java.time.Clock;
@@ -10,6 +11,7 @@ import java.time.ZoneOffset;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import software.amazon.awssdk.http.ContentStreamProvider;
 import software.amazon.awssdk.http.SdkHttpMethod;
@@ -23,6 +25,8 @@ import tools.jackson.databind.json.JsonMapper;
 final class Api {
     private static final AwsV4HttpSigner SIGNER = AwsV4HttpSigner.create();
     private static final int ATTEMPTS_MAX = 8;
+    /** Without chains, whose bodies are no text. */
+    private static final Pattern SHAREABLE = Pattern.compile("(?!.*split=batches).*/(events|claims(/.*)?)(\\?.*)?");
 
     private final Model model;
     private String login = Client.basic(Client.USERNAME, Client.PASSWORD);
@@ -126,6 +130,24 @@ final class Api {
         return new Server.Request("POST", "/", headers, body, hangsUp);
     }
 
+    private boolean isShared(Server.Request sent) {
+        return sent.method().equals("POST")
+                && SHAREABLE.matcher(sent.path()).matches()
+                && model.swarm.has("shared calls", 3);
+    }
+
+    /** Sends it as the first call of a shared request, beside one that is refused. */
+    private Reply sendShared(Server.Request sent) {
+        String[] headers = sent.headers().entrySet().stream()
+                .filter(header -> !header.getKey().equals("Authorization"))
+                .map(header -> header.getKey() + ": " + header.getValue())
+                .toArray(String[]::new);
+        String calls = Calls.call(sent.path(), sent.body(), headers) + Calls.call("/streams", "{}");
+        Reply reply = model.server.send(
+                new Server.Request("POST", "/calls", Map.of("Authorization", login), calls, sent.hangsUp()));
+        return isDone(reply) && !sent.hangsUp() ? Calls.answers(reply).getFirst() : reply;
+    }
+
     final class Call {
         private final String name;
         private final Supplier<Server.Request> request;
@@ -143,7 +165,7 @@ final class Api {
         /** The reply is a success, in doubt, or one of these refusals. */
         Reply once(int... refusals) {
             Server.Request sent = request.get();
-            Reply reply = model.server.send(sent);
+            Reply reply = isShared(sent) ? sendShared(sent) : model.server.send(sent);
             model.trace.exchange(name, sent.body(), reply);
             boolean expected = IntStream.of(refusals).anyMatch(status -> status == reply.status());
             Rule.SERVER_WORKS.require(

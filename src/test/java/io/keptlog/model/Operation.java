@@ -17,7 +17,7 @@ enum Operation {
 
     FLUSH(4, 1, Sends::flush, "flushPartition"),
 
-    TAKE(2, 4, Workers::take, "claimMessages", "ReceiveMessage"),
+    TAKE(2, 4, Workers::take, "claimMessages", "ReceiveMessage", "makeCalls"),
     ANSWER_LATER(2, 3, Workers::answerLater, "extendClaim"),
     SUCCEED(2, 4, Workers::succeed, "acknowledgeClaim", "DeleteMessage", "DeleteMessageBatch"),
     FAIL(1, 4, Workers::fail, "releaseClaim", "ChangeMessageVisibility", "ChangeMessageVisibilityBatch"),

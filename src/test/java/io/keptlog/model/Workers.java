@@ -74,6 +74,14 @@ final class Workers {
         if (group.isQueue() && !(swarm.has("claims on queues", 3) && dice.oneIn(2))) {
             return Receive.take(group, count, ownLease ? Map.of("VisibilityTimeout", lease) : Map.of());
         }
+        if (swarm.has("waiting for work", 3) && dice.oneIn(4)) {
+            // It must change no job.
+            group.topic
+                    .model
+                    .api
+                    .http("POST", group.path + "/claims?wait_only=true&wait=200ms", "")
+                    .once();
+        }
         return Claim.take(
                 group,
                 (dice.oneIn(5) ? "prefetch=" : "max_messages=")

@@ -3,6 +3,7 @@ package io.keptlog.http.edge;
 
 /** The parts of paths that several controllers share. */
 public final class ApiPaths {
+    public static final String CALLS = "/calls";
     public static final String DEFINITIONS = "/definitions";
     public static final String TOPIC = "/streams/{stream_id}/topics/{topic_id}";
     public static final String GROUP = TOPIC + "/consumer-groups/{group_id}";

@@ -18,7 +18,8 @@ import org.springframework.stereotype.Component;
  * cannot tell, and the first write to such a connection succeeds.
  */
 public final class ClosedByClient extends ValveBase {
-    private static final String ATTRIBUTE = ClosedByClient.class.getName();
+    /** Its value is a BooleanSupplier. */
+    public static final String ATTRIBUTE = ClosedByClient.class.getName();
 
     ClosedByClient() {
         super(true);
@@ -35,6 +36,7 @@ public final class ClosedByClient extends ValveBase {
         if ((query != null
                         && (query.contains("auto_commit=true")
                                 || request.getRequestURI().endsWith("/claims")))
+                || (request.getRequestURI() != null && request.getRequestURI().endsWith(ApiPaths.CALLS))
                 || "AmazonSQS.ReceiveMessage".equals(request.getHeader("X-Amz-Target"))) {
             request.setAttribute(ATTRIBUTE, (BooleanSupplier) () -> isClosed(request.getCoyoteRequest()));
         }

@@ -2,6 +2,8 @@
 package io.keptlog.http.edge;
 
 import io.keptlog.access.Caller;
+import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.KeptlogException;
 import jakarta.servlet.FilterChain;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpFilter;
@@ -21,7 +23,7 @@ import org.springframework.security.web.header.writers.HstsHeaderWriter;
  * <p>A rule for all requests belongs in {@link #applyCommonRules}, or in {@link AdmissionFilter#admit} if it needs the caller. No request reaches a
  * handler without passing both.
  */
-final class EdgeFilter extends HttpFilter {
+final class EdgeFilter extends HttpFilter implements CallDispatcher {
     private static final HeaderWriter HSTS = new HstsHeaderWriter();
 
     private final List<Router> routers;
@@ -49,6 +51,24 @@ final class EdgeFilter extends HttpFilter {
             }
         }
         chain.doFilter(request, response);
+    }
+
+    @Override
+    public void serveCall(HttpServletRequest call, HttpServletResponse answer) throws IOException {
+        for (Router router : routers) {
+            Router.Match match = router.matchCall(call);
+            if (match != null) {
+                serve(match, call, answer);
+                return;
+            }
+        }
+        ErrorWriter.refuse(
+                call,
+                answer,
+                new KeptlogException(
+                        ErrorCode.NOT_FOUND,
+                        "A call can only send events, claim, or acknowledge, extend or release a claim. Check its path.",
+                        "path"));
     }
 
     private static void applyCommonRules(HttpServletRequest request, HttpServletResponse response) {

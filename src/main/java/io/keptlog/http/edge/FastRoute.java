@@ -15,6 +15,9 @@ import java.lang.annotation.Target;
 public @interface FastRoute {
     Body body() default Body.SMALL;
 
+    /** Whether it can be a call of {@code POST /calls}. Its reply must be short, or use {@link BufferedReply}. */
+    boolean shareable() default false;
+
     /** Decides which limits {@link AdmissionFilter} applies to a request's body. */
     enum Body {
         SMALL,

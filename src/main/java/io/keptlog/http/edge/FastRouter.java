@@ -32,7 +32,16 @@ final class FastRouter implements Router {
 
     @Override
     public @Nullable Match match(HttpServletRequest request) {
-        FastRoutes.Route route = routes.find(request.getMethod(), request.getRequestURI());
+        return match(routes.find(request.getMethod(), request.getRequestURI()), request);
+    }
+
+    @Override
+    public @Nullable Match matchCall(HttpServletRequest call) {
+        FastRoutes.Route route = routes.find(call.getMethod(), call.getRequestURI());
+        return route != null && route.isShareable() ? match(route, call) : null;
+    }
+
+    private @Nullable Match match(FastRoutes.@Nullable Route route, HttpServletRequest request) {
         return route == null || isRefused(request)
                 ? null
                 : new Match(route.pattern(), (same, response, admission) -> serve(route, same, response, admission));

@@ -54,6 +54,7 @@ public final class FastRoutes {
         private final Object controller;
         private final Method method;
         private final FastRoute.Body body;
+        private final boolean shareable;
         private final String httpMethod;
         private final String pattern;
         /** The text around the variables; one more than {@link #names}. */
@@ -68,6 +69,7 @@ public final class FastRoutes {
             this.controller = controller;
             this.method = method;
             this.body = method.getAnnotation(FastRoute.class).body();
+            this.shareable = method.getAnnotation(FastRoute.class).shareable();
             this.httpMethod = mapping.method()[0].name();
             this.pattern = path(AnnotatedElementUtils.findMergedAnnotation(controller.getClass(), RequestMapping.class))
                     + path(mapping);
@@ -89,6 +91,10 @@ public final class FastRoutes {
 
         FastRoute.Body body() {
             return body;
+        }
+
+        boolean isShareable() {
+            return shareable;
         }
 
         private boolean matches(String path) {

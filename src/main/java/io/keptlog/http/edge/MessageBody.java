@@ -140,7 +140,7 @@ public final class MessageBody extends HttpServletRequestWrapper implements Clos
     }
 
     /**
-     * Admits and reads the body of a {@link SignedRoute}, whose protocol sets the limit.
+     * Admits and reads the body of a {@link SignedRoute} or of a shared request, whose protocol sets the limit.
      *
      * @param write whether it counts as a produce request
      * @throws KeptlogException PAYLOAD_TOO_LARGE, SERVER_BUSY, TOO_MANY_IN_FLIGHT_WRITES, REQUEST_TIMEOUT

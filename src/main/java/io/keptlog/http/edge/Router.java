@@ -12,6 +12,11 @@ interface Router {
     @Nullable
     Match match(HttpServletRequest request);
 
+    /** The same for a call of a shared request. */
+    default @Nullable Match matchCall(HttpServletRequest call) {
+        return null;
+    }
+
     /** @param name what metrics call the request: one of a few constants, and never a secret */
     record Match(String name, Endpoint endpoint) {}
 

@@ -79,7 +79,7 @@ class ClaimController {
     }
 
     @Operation(hidden = true)
-    @FastRoute
+    @FastRoute(shareable = true)
     @PostMapping("/claims")
     void claim(HttpServletRequest request, HttpServletResponse response)
             throws IOException, HttpMediaTypeNotAcceptableException {
@@ -91,7 +91,7 @@ class ClaimController {
     record Ack(@Nullable List<@Nullable Long> offsets) {}
 
     @Operation(hidden = true)
-    @FastRoute
+    @FastRoute(shareable = true)
     @PostMapping("/claims/{claim_id}/ack")
     void acknowledge(HttpServletRequest request, HttpServletResponse response) throws IOException {
         GroupName group = group(request, AccessControl::pollMessages);
@@ -106,7 +106,7 @@ class ClaimController {
     record Extend(@Nullable OptionText lease) {}
 
     @Operation(hidden = true)
-    @FastRoute
+    @FastRoute(shareable = true)
     @PostMapping("/claims/{claim_id}/extend")
     void extend(HttpServletRequest request, HttpServletResponse response) throws IOException {
         GroupName group = group(request, AccessControl::pollMessages);
@@ -128,7 +128,7 @@ class ClaimController {
             @Nullable String detail) {}
 
     @Operation(hidden = true)
-    @FastRoute
+    @FastRoute(shareable = true)
     @PostMapping("/claims/{claim_id}/release")
     void release(HttpServletRequest request, HttpServletResponse response) throws IOException {
         GroupName group = group(request, AccessControl::pollMessages);

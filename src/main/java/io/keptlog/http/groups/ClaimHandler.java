@@ -22,6 +22,7 @@ import io.keptlog.http.codec.BinaryForm;
 import io.keptlog.http.codec.EventWriter;
 import io.keptlog.http.codec.RecordsWriter;
 import io.keptlog.http.edge.Accept;
+import io.keptlog.http.edge.BufferedReply;
 import io.keptlog.http.edge.ClosedByClient;
 import io.keptlog.http.edge.RequestBudget;
 import io.keptlog.http.extras.Extras;
@@ -47,6 +48,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpHeaders;
@@ -59,8 +61,19 @@ import org.springframework.web.HttpMediaTypeNotAcceptableException;
 class ClaimHandler {
 
     private static final String PREFER = "prefer_partition";
+    private static final String WAIT_ONLY = "wait_only";
     private static final Extras.Known KNOWN = new Extras.Known(
-            Set.of("max_messages", "max_bytes", "wait", "lease", "partition_id", "payload", "ack", "prefetch", PREFER),
+            Set.of(
+                    "max_messages",
+                    "max_bytes",
+                    "wait",
+                    "lease",
+                    "partition_id",
+                    "payload",
+                    "ack",
+                    "prefetch",
+                    PREFER,
+                    WAIT_ONLY),
             List.of());
     private static final List<MediaType> OFFERED =
             List.of(MediaType.APPLICATION_JSON, MediaType.APPLICATION_OCTET_STREAM, BinaryForm.MEDIA_TYPE);
@@ -125,18 +138,26 @@ class ClaimHandler {
         boolean raw = form.equals(MediaType.APPLICATION_OCTET_STREAM);
         boolean exactBytes = ReadEventsHandler.exactBytes(request.getParameter("payload"));
         ClaimRequest wanted = claimRequest(group, raw, request);
+        boolean waitOnly = WireValues.flag(request.getParameter(WAIT_ONLY), WAIT_ONLY);
         acknowledge(wanted, request.getParameter("ack"), response);
         var worker = new WorkerRegistry.Worker(
                 wanted.userId(),
                 request.getRemoteAddr(),
                 Objects.requireNonNullElse(request.getHeader(HttpHeaders.USER_AGENT), ""));
-        Claimed claimed = workers.claiming(group, worker, () -> await(wanted, request, response));
+        Claimed claimed = workers.claiming(group, worker, () -> await(wanted, waitOnly, request, response));
         if (claimed == null) {
             response.setStatus(HttpServletResponse.SC_NO_CONTENT);
             return;
         }
         if (wanted.prefetch() != null) {
             ReplyHeader.ORDER.set(response, WireValues.word(claimed.order()));
+        }
+        Runnable takeBack = () -> {
+            claimed.withdraw().run();
+            registry.finished(claimed.claimId(), Integer.MAX_VALUE);
+        };
+        if (request.getAttribute(BufferedReply.ATTRIBUTE) instanceof BufferedReply buffered) {
+            buffered.ifUnsent(takeBack);
         }
         boolean written = false;
         try {
@@ -159,8 +180,7 @@ class ClaimHandler {
             response.setStatus(HttpServletResponse.SC_NO_CONTENT);
         } finally {
             if (!written) {
-                claimed.withdraw().run();
-                registry.finished(claimed.claimId(), Integer.MAX_VALUE);
+                takeBack.run();
             }
         }
     }
@@ -179,16 +199,23 @@ class ClaimHandler {
         }
     }
 
-    private @Nullable Claimed await(ClaimRequest wanted, HttpServletRequest request, HttpServletResponse response) {
+    private @Nullable Claimed await(
+            ClaimRequest wanted, boolean waitOnly, HttpServletRequest request, HttpServletResponse response) {
+        Consumer<Runnable> around = sleep -> {
+            budget.whileWaiting(wanted.userId(), sleep);
+            resources.again(
+                    request, new Topic(wanted.name().stream(), wanted.name().topic()), AccessControl::pollMessages);
+            if (ClosedByClient.test(request)) {
+                throw new Gone();
+            }
+        };
         try {
-            return claims.claim(wanted, sleep -> {
-                budget.whileWaiting(wanted.userId(), sleep);
-                resources.again(
-                        request, new Topic(wanted.name().stream(), wanted.name().topic()), AccessControl::pollMessages);
-                if (ClosedByClient.test(request)) {
-                    throw new Gone();
-                }
-            });
+            if (waitOnly) {
+                claims.awaitWork(wanted, around);
+                return null;
+            }
+            return claims.claim(wanted, around);
+
         } catch (Gone e) {
             Warning.NOT_CLAIMED.add(
                     response, "The client closed its side of the connection during the wait, so nothing was claimed.");

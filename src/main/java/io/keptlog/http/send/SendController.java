@@ -72,7 +72,7 @@ class SendController {
 
     @Operation(hidden = true)
     @ChecksExtras
-    @FastRoute(body = FastRoute.Body.EVENTS)
+    @FastRoute(body = FastRoute.Body.EVENTS, shareable = true)
     @PostMapping("/events")
     void sendEvents(HttpServletRequest request, HttpServletResponse response) throws IOException {
         Topic at = resources.topic(request, AccessControl::sendMessages);

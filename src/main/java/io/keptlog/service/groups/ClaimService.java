@@ -107,25 +107,32 @@ public final class ClaimService {
      * @return null if there was nothing to claim in time, or the server stops
      */
     public @Nullable Claimed claim(ClaimRequest request, Consumer<Runnable> around) {
+        List<WorkFinder.Taken> found =
+                finder.find(searchFor(request), around, (options, maxJobs) -> callFor(request, options, maxJobs));
+        return found.isEmpty() ? null : claimed(found.getFirst());
+    }
+
+    /** Waits as {@link #claim} does, until a claim is worth trying. It claims nothing, so its caller may leave at any time. */
+    public void awaitWork(ClaimRequest request, Consumer<Runnable> around) {
+        finder.awaitWork(searchFor(request), around);
+    }
+
+    private WorkFinder.Request searchFor(ClaimRequest request) {
         Group group = beginClaims(request.name);
         int only = request.partitionId == null
                 ? ClaimWaiters.ANY_PARTITION
                 : CatalogLookup.partition(group.topic, request.partitionId)
                         .ref()
                         .partitionId();
-        List<WorkFinder.Taken> found = finder.find(
-                new WorkFinder.Request(
-                        request.name,
-                        group,
-                        only,
-                        request.preferred,
-                        request.userId,
-                        request.waitFor,
-                        request.maxMessages,
-                        false),
-                around,
-                (options, maxJobs) -> callFor(request, options, maxJobs));
-        return found.isEmpty() ? null : claimed(found.getFirst());
+        return new WorkFinder.Request(
+                request.name,
+                group,
+                only,
+                request.preferred,
+                request.userId,
+                request.waitFor,
+                request.maxMessages,
+                false);
     }
 
     private static ClaimCall.Claim callFor(ClaimRequest request, GroupOptions options, int maxJobs) {

@@ -116,6 +116,17 @@ final class WorkFinder {
         return search.found;
     }
 
+    /** Ends at the request's first turn, which then passes to the next worker. */
+    void awaitWork(Request request, Consumer<Runnable> around) {
+        waiters.await(
+                request.group.id(),
+                request.only,
+                request.userId,
+                Deadline.in(request.waitFor),
+                around,
+                partitionId -> ClaimWaiters.Attempt.CLAIMED);
+    }
+
     /** Takes back jobs that do not reach their worker. Does not throw, because their lease ends in any case. */
     void withdraw(Taken taken) {
         int groupId = taken.group.entry().id();

@@ -69,7 +69,9 @@ public final class TimeRewriter extends ClassLoader {
                 .orElseThrow();
         for (Class<?> owner : replaces.value()) {
             Class<?> first = method.getParameterCount() == 0 ? Object.class : method.getParameterTypes()[0];
+            // A Thread is a Runnable, but Thread.startVirtualThread(Runnable) is static.
             boolean hasReceiver = first != Object.class
+                    && first != Runnable.class
                     && first.isAssignableFrom(owner)
                     && replaces.nested().isEmpty();
             replacements.put(
