@@ -26,6 +26,8 @@ final class EventTraining {
     /** So many of them have an idempotency key. */
     private static final int ONCE_EVENTS = 4;
 
+    private static final int QUEUES = 10;
+
     private EventTraining() {}
 
     static void run(String url, String token, Duration length) throws InterruptedException, TimeoutException {
@@ -35,6 +37,7 @@ final class EventTraining {
             client.admin().createTopic(NAME, "many", MANY_PARTITIONS, Map.of("durability", "replicated"));
             use(client, "one", 1, length.dividedBy(2));
             use(client, "many", FEW_EVENTS, length.dividedBy(2));
+            useQueues(client, length.dividedBy(2));
         }
     }
 
@@ -51,10 +54,37 @@ final class EventTraining {
                 int events = round % ROUNDS_PER_BURST == 0 ? BURST_EVENTS : usualEvents;
                 send(producer, topic, events, round % 3 != 1);
                 read(reader, events);
-                if (!handled.tryAcquire(events, WAIT_MAX.toNanos(), TimeUnit.NANOSECONDS)) {
-                    throw new TimeoutException("The worker did not get its events.");
-                }
+                await(handled, events);
             }
+        }
+    }
+
+    /** Many queues with a few jobs each, whose sends and claims share requests. The client closes the workers. */
+    private static void useQueues(KeptlogClient client, Duration length) throws InterruptedException, TimeoutException {
+        var handled = new Semaphore(0);
+        for (int i = 0; i < QUEUES; i++) {
+            client.admin()
+                    .createTopic(
+                            NAME,
+                            "queue-" + i,
+                            1,
+                            Map.of("durability", "persisted", "consumer_offset_durability", "persisted"));
+            var unused =
+                    client.newWorker(NAME, "queue-" + i, NAME).concurrency(2).start(event -> handled.release());
+        }
+        try (Producer producer = client.newProducer().build()) {
+            for (long end = System.nanoTime() + length.toNanos(); System.nanoTime() - end < 0; ) {
+                for (int i = 0; i < FEW_EVENTS; i++) {
+                    var unused = producer.send(NAME, "queue-" + i % QUEUES, Message.of(new byte[200]));
+                }
+                await(handled, FEW_EVENTS);
+            }
+        }
+    }
+
+    private static void await(Semaphore handled, int events) throws InterruptedException, TimeoutException {
+        if (!handled.tryAcquire(events, WAIT_MAX.toNanos(), TimeUnit.NANOSECONDS)) {
+            throw new TimeoutException("The worker did not get its events.");
         }
     }
 

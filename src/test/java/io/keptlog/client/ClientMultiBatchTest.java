@@ -182,6 +182,44 @@ class ClientMultiBatchTest extends ClientFixture {
     }
 
     @Test
+    void aStalledPartitionAndADeletedTopicHoldUpNothingElseInASharedRequest() throws Exception {
+        Producer producer = patient(direct).build();
+        direct.admin().createTopic(stream, "deleted", 1, Map.of());
+        double before = meters.get("keptlog.shared.calls").counter().count();
+        // A topic whose last request was slow would not share the next one.
+        for (String topic : List.of(WIDE, TOPIC, "deleted")) {
+            IntStream.range(0, 3)
+                    .forEach(i -> producer.send(stream, topic, text(0)).join());
+        }
+        direct.admin().deleteTopic(stream, "deleted");
+        FaultyFiles.Hold first = files.hold(Call.SYNC, logOf(0));
+        FaultyFiles.Hold slow = files.hold(Call.SYNC, logOf(1));
+        CompletableFuture<Receipt> stalled;
+        try {
+            var unused = producer.send(stream, WIDE, text(0));
+            first.awaitArrival();
+            stalled = producer.send(stream, WIDE, text(1));
+            var neighbour = producer.send(stream, WIDE, text(2));
+            var refused = producer.send(stream, "deleted", text(0));
+            var other = send(producer, "other");
+            first.release();
+            slow.awaitArrival();
+
+            assertThat(List.of(neighbour, other))
+                    .allSatisfy(one -> assertThat(one).succeedsWithin(Duration.ofSeconds(20)));
+            until(refused::isDone);
+            assertFails(refused, Outcome.NOT_STORED, "topic_id_not_found");
+            assertThat(send(producer, "later").join().offset()).isEqualTo(4);
+            assertThat(stalled).isNotDone();
+        } finally {
+            first.release();
+            slow.release();
+        }
+        assertThat(stalled.join().offset()).isZero();
+        assertThat(meters.get("keptlog.shared.calls").counter().count()).isGreaterThan(before);
+    }
+
+    @Test
     void eachBatchFailsByItselfAndTheMetersCountTheFailure() throws Exception {
         files.fail(Call.SYNC, logOf(3), 1, () -> new IOException("Input/output error"));
         Producer producer = patient(client).build();

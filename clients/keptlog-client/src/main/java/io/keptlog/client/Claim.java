@@ -24,7 +24,8 @@ final class Claim {
     private static final Duration SETTLE_MAX = Duration.ofMinutes(5);
 
     final String id;
-    final String path;
+    private final String path;
+    private final int partition;
     /** The group's option, if events were prefetched; else empty. */
     final String order;
 
@@ -34,17 +35,18 @@ final class Claim {
 
     final List<Event> events;
     final List<Gap> gaps;
-    private final ClientContext context;
+    private final GroupRequests requests;
     private final WorkerListener listener;
 
-    Claim(ClientContext context, String groupPath, Answer answer, WorkerListener listener) throws IOException {
+    Claim(GroupRequests requests, Answer answer, WorkerListener listener) throws IOException {
         Reply whole = Reply.of(answer);
         JsonNode reply = whole.json();
-        this.context = context;
+        this.requests = requests;
         this.listener = listener;
         id = reply.path("claim_id").asString("");
-        path = groupPath + "/claims" + Request.path(id);
+        path = requests.groupPath + "/claims" + Request.path(id);
         order = String.join(",", answer.header("Keptlog-Order"));
+        partition = reply.path("partition_id").asInt(PartitionOwners.ANY_PARTITION);
         leaseMillis = reply.path("lease_ms").asLong(0);
         followsExpiredLease = reply.path("lease_expired").asBoolean(false);
         events = whole.events();
@@ -58,6 +60,14 @@ final class Claim {
 
     void acknowledge(List<Event> done) throws InterruptedException {
         settle("/ack", done, Map.of(), true);
+    }
+
+    /** One attempt to extend the lease, which takes at most this long. */
+    void extend(Duration limit) throws IOException, InterruptedException {
+        Duration usual = requests.client.requestTimeout();
+        var unused = requests.extend(
+                Request.json("POST", path + "/extend", Map.of(), limit.compareTo(usual) < 0 ? limit : usual),
+                partition);
     }
 
     /** Gives events back without counting their delivery. The server may have taken them back already, as successors of a failed one. */
@@ -99,9 +109,9 @@ final class Claim {
         }
         Map<String, Object> body = new HashMap<>(members);
         body.put("offsets", settled.stream().map(Event::offset).toList());
-        Request request = Request.json("POST", path + call, body, context.requestTimeout());
+        Request request = Request.json("POST", path + call, body, requests.client.requestTimeout());
         try {
-            var unused = Retry.run(Retry.within(SETTLE_MAX), isRetry -> context.send(request));
+            var unused = Retry.run(Retry.within(SETTLE_MAX), isRetry -> requests.settle(request, partition));
         } catch (IOException e) {
             boolean mayBeOlder = e instanceof ServerRefused bad && bad.status() == HttpURLConnection.HTTP_BAD_REQUEST;
             boolean isTooLarge =

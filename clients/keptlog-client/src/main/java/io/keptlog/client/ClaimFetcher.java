@@ -8,6 +8,7 @@ import io.keptlog.client.internal.Body;
 import io.keptlog.client.internal.Request;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
+import java.lang.System.Logger.Level;
 import java.net.HttpURLConnection;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
@@ -19,6 +20,9 @@ import org.jspecify.annotations.Nullable;
 final class ClaimFetcher {
     /** A shutdown lets a waiting claim end, because cancelling it could lose a reply and delay its events by a lease. */
     static final Duration WAIT = Duration.ofSeconds(1);
+    /** Of a request that only waits. Some proxies end a request after 15 s. */
+    private static final Duration IDLE_WAIT = Duration.ofSeconds(10);
+
     /** After this time an older server may have been upgraded. */
     private static final Duration FALLBACK_TIME = Duration.ofMinutes(1);
 
@@ -26,18 +30,23 @@ final class ClaimFetcher {
 
     private final ClientContext context;
     private final String groupPath;
-    private final String path;
+    private final GroupRequests requests;
+    private final int maxMessages;
+    private final String parameters;
+
     private final int onlyPartition;
     private final PartitionOwners owners;
     private final Request createGroup;
     private final WorkerListener listener;
     private volatile boolean groupExisted;
     private volatile long fallbackUntilNanos = System.nanoTime();
+    private volatile long noIdleWaitUntilNanos = System.nanoTime();
 
-    /** @param parameters the query parameters of every claim request, each starting with an ampersand */
+    /** @param parameters further query parameters of every claim request, each starting with an ampersand */
     ClaimFetcher(
             ClientContext context,
             String groupPath,
+            int maxMessages,
             String parameters,
             int onlyPartition,
             PartitionOwners owners,
@@ -45,8 +54,11 @@ final class ClaimFetcher {
             WorkerListener listener) {
         this.context = context;
         this.groupPath = groupPath;
-        this.path = groupPath + "/claims?payload=base64&wait=" + WAIT.toMillis() + "ms" + parameters
+        this.requests = new GroupRequests(context, groupPath, owners);
+        this.maxMessages = maxMessages;
+        this.parameters = "&max_messages=" + maxMessages + parameters
                 + (onlyPartition == ANY_PARTITION ? "" : "&partition_id=" + onlyPartition);
+
         this.onlyPartition = onlyPartition;
         this.owners = owners;
         this.createGroup = createGroup;
@@ -67,21 +79,20 @@ final class ClaimFetcher {
             done.acknowledge(done.events);
             return null;
         }
-        // An idle worker stays with one broker, so that only this one watches the partitions for it.
+        // An idle worker stays with one broker, so that only this one watches the partitions for it. That is their
+        // owner,
+        // if they all have the same.
         int partition = onlyPartition == ANY_PARTITION && done != null ? owners.nextPartition() : onlyPartition;
         String extras = (partition == onlyPartition ? "" : "&prefer_partition=" + partition)
                 + (done == null ? "" : "&ack=" + Request.encoded(done.id))
                 + (fallback || prefetch == 0 ? "" : "&prefetch=" + prefetch + "&max_bytes=" + PREFETCH_MAX_BYTES);
+        int owner = owners.serverOf(partition);
+        Answer shared;
         Answer answer;
         try {
-            answer = send(
-                    new Request(
-                            "POST",
-                            path + extras,
-                            Reply.headers(),
-                            Body.NONE,
-                            context.requestTimeout().plus(WAIT)),
-                    owners.serverOf(partition));
+            shared = tryShared(extras, owner);
+            answer = shared != null ? shared : send(request(WAIT, extras), owner);
+
         } catch (IOException e) {
             Answer refusal = e instanceof ServerRefused refused ? refused.answer() : null;
             boolean unsupported =
@@ -96,7 +107,60 @@ final class ClaimFetcher {
             throw e;
         }
         boolean unused = acknowledgeIfOpen(done, answer);
-        return new Claim(context, groupPath, answer, listener);
+        var claim = new Claim(requests, answer, listener);
+        if (claim.events.isEmpty()) {
+            // After so short a wait, the worker is not idle yet.
+            return shared != null && claim.isWhole() ? null : claim;
+        }
+        requests.claimed(claim.events.size(), maxMessages + prefetch, answer.body().length);
+        return claim;
+    }
+
+    private Request request(Duration wait, String extras) {
+        return new Request(
+                "POST",
+                groupPath + "/claims?payload=base64&wait=" + wait.toMillis() + "ms" + parameters + extras,
+                Reply.headers(),
+                Body.NONE,
+                context.requestTimeout().plus(wait));
+    }
+
+    /** Null if the claim needs a request of its own. It is safe to repeat the acknowledgement there. */
+    private @Nullable Answer tryShared(String extras, int owner) throws IOException, InterruptedException {
+        if (!requests.shouldShare()) {
+            return null;
+        }
+        try {
+            return context.workerCalls().share(request(SharedRequests.WAIT, extras), owner);
+        } catch (ServerRefused refused) {
+            if (refused.status() == HttpURLConnection.HTTP_ENTITY_TOO_LARGE) {
+                return null;
+            }
+            throw refused;
+        }
+    }
+
+    /** False for a while after {@link #awaitWork} has failed, as it does with a server before 0.5.0. */
+    boolean canAwaitWork() {
+        return System.nanoTime() - noIdleWaitUntilNanos >= 0;
+    }
+
+    /**
+     * Waits until a claim is worth trying. It claims nothing, so an interrupt may end it at any time. After a failure it
+     * returns too, and the next claim reports what is wrong.
+     */
+    void awaitWork() throws InterruptedException {
+        try {
+            long startNanos;
+            do {
+                startNanos = System.nanoTime();
+                var unused = context.sendToOwner(
+                        request(IDLE_WAIT, "&wait_only=true"), owners.serverOf(onlyPartition), IDLE_WAIT);
+            } while (System.nanoTime() - startNanos >= IDLE_WAIT.toNanos());
+        } catch (IOException e) {
+            ClientContext.LOG.log(Level.DEBUG, "Waiting for work has failed, so the worker claims every second.", e);
+            noIdleWaitUntilNanos = System.nanoTime() + FALLBACK_TIME.toNanos();
+        }
     }
 
     /** Acknowledges the claim in a request of its own unless the response confirms it. Returns whether that was needed. */

@@ -37,6 +37,8 @@ final class ClientContext {
     private final Set<String> warnings = ConcurrentHashMap.newKeySet();
     private final Set<Resource> resources = ConcurrentHashMap.newKeySet();
     private final ExecutorService background = Executors.newCachedThreadPool(new NamedThreads("keptlog-reader", true));
+    private final SharedRequests sharedRequests = new SharedRequests(this);
+    private final WorkerCalls workerCalls;
     private volatile boolean closed;
 
     /** A producer or worker that the client must close. Workers close first, because their handlers may send. */
@@ -47,7 +49,9 @@ final class ClientContext {
             @Nullable SSLContext tls,
             Authenticator authenticator,
             Duration requestTimeout,
-            Duration retryTimeout) {
+            Duration retryTimeout,
+            Duration busyTime) {
+        this.workerCalls = new WorkerCalls(this, busyTime);
         this.transport = new Transport(urls, tls, authenticator, this::logOnce, ADVICE);
         this.requestTimeout = requestTimeout;
         this.retryTimeout = retryTimeout;
@@ -79,6 +83,19 @@ final class ClientContext {
                 LOG.log(Level.WARNING, "The server warns: " + warning);
             }
         }
+    }
+
+    /** For an answer inside a response. */
+    void logWarnings(Answer answer) {
+        logOnce(answer.header("Keptlog-Warning"));
+    }
+
+    SharedRequests sharedRequests() {
+        return sharedRequests;
+    }
+
+    WorkerCalls workerCalls() {
+        return workerCalls;
     }
 
     Duration requestTimeout() {
@@ -159,6 +176,17 @@ final class ClientContext {
             return background.submit(task);
         } catch (RejectedExecutionException closing) {
             return CompletableFuture.failedFuture(closing);
+        }
+    }
+
+    /** The same, for a caller that can do without it. Returns false if the client is closed, or there is no thread. */
+    boolean tryInBackground(Runnable task) {
+        try {
+            background.execute(task);
+            return true;
+        } catch (RejectedExecutionException | OutOfMemoryError noThread) {
+            LOG.log(Level.DEBUG, "There is no thread for a request in the background.", noThread);
+            return false;
         }
     }
 

@@ -70,6 +70,8 @@ public final class KeptlogClient implements AutoCloseable {
         private Duration requestTimeout = Duration.ofSeconds(30);
         private Duration retryTimeout = Duration.ofSeconds(60);
 
+        private Duration busyTime = WorkerCalls.BUSY_TIME;
+
         private Builder() {}
 
         /** The server, or several brokers of one cluster; a string may list them with commas. The default is http://127.0.0.1:3000. */
@@ -137,13 +139,19 @@ public final class KeptlogClient implements AutoCloseable {
             return this;
         }
 
+        /** See {@link WorkerCalls#BUSY_TIME}. */
+        Builder busyTime(Duration time) {
+            busyTime = time;
+            return this;
+        }
+
         /** Does not connect yet. */
         public KeptlogClient build() {
             if (authenticator == null) {
                 throw new IllegalStateException("A client needs a token or a password.");
             }
             return new KeptlogClient(
-                    new ClientContext(urls, sslContext, authenticator.get(), requestTimeout, retryTimeout));
+                    new ClientContext(urls, sslContext, authenticator.get(), requestTimeout, retryTimeout, busyTime));
         }
     }
 }

@@ -2,14 +2,12 @@
 package io.keptlog.client;
 
 import io.keptlog.client.internal.Backoff;
-import io.keptlog.client.internal.Request;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
@@ -26,12 +24,12 @@ final class Lease implements AutoCloseable {
     private static final int EXTENSIONS_PER_LEASE = 3;
     private static final long REQUEST_MIN_MILLIS = 1_000;
 
-    private final ClientContext context;
+    private final Claim claim;
     private final ScheduledExecutorService timer;
     private final Executor extensions;
     private final OutageNotifier outage;
     private final Consumer<Thread> onInterrupt;
-    private final String claimPath;
+
     private final long intervalMillis;
     private final Backoff backoff = new Backoff();
     /** Oldest first. */
@@ -79,20 +77,17 @@ final class Lease implements AutoCloseable {
      * @param onInterrupt gets the thread whose handler should stop
      */
     Lease(
-            ClientContext context,
+            Claim claim,
             ScheduledExecutorService timer,
             Executor extensions,
             OutageNotifier outage,
-            Consumer<Thread> onInterrupt,
-            String claimPath,
-            long leaseMillis) {
-        this.context = context;
+            Consumer<Thread> onInterrupt) {
+        this.claim = claim;
         this.timer = timer;
         this.extensions = extensions;
         this.outage = outage;
         this.onInterrupt = onInterrupt;
-        this.claimPath = claimPath;
-        this.intervalMillis = leaseMillis / EXTENSIONS_PER_LEASE;
+        this.intervalMillis = claim.leaseMillis / EXTENSIONS_PER_LEASE;
     }
 
     /** @param open the set that holds this lease until it is closed */
@@ -113,11 +108,8 @@ final class Lease implements AutoCloseable {
     }
 
     private void extend() {
-        long timeoutMillis =
-                Math.min(context.requestTimeout().toMillis(), Math.max(intervalMillis, REQUEST_MIN_MILLIS));
         try {
-            var unused = context.send(
-                    Request.json("POST", claimPath + "/extend", Map.of(), Duration.ofMillis(timeoutMillis)));
+            claim.extend(Duration.ofMillis(Math.max(intervalMillis, REQUEST_MIN_MILLIS)));
             backoff.reset();
             outage.succeeded();
             extendAfter(intervalMillis);

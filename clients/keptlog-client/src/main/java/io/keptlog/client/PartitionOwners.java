@@ -13,6 +13,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import tools.jackson.databind.JsonNode;
@@ -26,6 +27,8 @@ final class PartitionOwners {
 
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(2);
     private static final long REFRESH_NANOS = TimeUnit.SECONDS.toNanos(5);
+    /** The pause between questions doubles up to this time, while all partitions stay with their owners. */
+    private static final long REFRESH_MAX_NANOS = TimeUnit.SECONDS.toNanos(30);
     /** A quiet topic would cause more questions than it has requests. */
     private static final int USES_PER_REFRESH = 8;
 
@@ -35,11 +38,25 @@ final class PartitionOwners {
     private long turn = ThreadLocalRandom.current().nextInt();
     private long uses;
     private long refreshNanos = System.nanoTime();
+    private long pauseNanos = REFRESH_NANOS;
     private boolean refreshing;
 
     /** @param turns all partitions, also those without a known owner, with those of one server in a row */
     private record Owners(Map<Integer, Integer> servers, List<Integer> turns) {
         static final Owners NONE = new Owners(Map.of(), List.of());
+
+        boolean isComplete() {
+            return servers.size() == turns.size();
+        }
+
+        /** The server that owns all partitions, or ANY_SERVER. */
+        int sole() {
+            int first = servers.getOrDefault(0, ANY_SERVER);
+            boolean same = isComplete()
+                    && !turns.isEmpty()
+                    && Objects.equals(servers.get(turns.get(0)), servers.get(turns.get(turns.size() - 1)));
+            return same ? first : ANY_SERVER;
+        }
     }
 
     PartitionOwners(ClientContext client, String topicPath) {
@@ -47,11 +64,18 @@ final class PartitionOwners {
         this.question = Request.of("GET", topicPath + "/owned-partitions", ASK_TIMEOUT);
     }
 
-    /** The index of the owner's URL, or ANY_SERVER. */
+    /** Asks at the second use already, for a worker, which lives long. Its first claim opens the partitions. */
+    synchronized void askEarly() {
+        uses = USES_PER_REFRESH - 2;
+    }
+
+    /** The index of the owner's URL, or ANY_SERVER. For ANY_PARTITION, that server must own all. */
     int serverOf(int partition) {
-        return client.servers() == 1 || partition == ANY_PARTITION
-                ? ANY_SERVER
-                : use().servers.getOrDefault(partition, ANY_SERVER);
+        if (client.servers() == 1) {
+            return ANY_SERVER;
+        }
+        Owners owners = use();
+        return partition == ANY_PARTITION ? owners.sole() : owners.servers.getOrDefault(partition, ANY_SERVER);
     }
 
     /** Each partition in turn, or ANY_PARTITION while no owners are known. The owner seldom changes from one turn to the next. */
@@ -66,26 +90,24 @@ final class PartitionOwners {
                 && !refreshing
                 && System.nanoTime() - refreshNanos >= 0) {
             uses = 0;
-            try {
-                var unused = client.inBackground(this::refresh);
-                refreshing = true;
-            } catch (OutOfMemoryError noThread) {
-                // The caller may hold messages that only it can send.
-                ClientContext.LOG.log(Level.DEBUG, "There is no thread to ask for the owners of partitions.", noThread);
-            }
+            refreshing = client.tryInBackground(this::refresh);
         }
+
         return known;
     }
 
-    private Owners refresh() throws InterruptedException {
+    private void refresh() {
         Owners found = Owners.NONE;
         try {
             found = ask();
-            return found;
+        } catch (InterruptedException closing) {
+            Thread.currentThread().interrupt();
         } finally {
             synchronized (this) {
+                boolean steady = found.isComplete() && found.equals(known);
+                pauseNanos = steady ? Math.min(REFRESH_MAX_NANOS, 2 * pauseNanos) : REFRESH_NANOS;
                 known = found;
-                refreshNanos = System.nanoTime() + REFRESH_NANOS;
+                refreshNanos = System.nanoTime() + pauseNanos;
                 refreshing = false;
             }
         }
@@ -111,6 +133,9 @@ final class PartitionOwners {
             if (step == 0 && servers.size() == count) {
                 // This may be a single node, and the other URLs its standbys, which must get nothing while it answers.
                 return Owners.NONE;
+            }
+            if (servers.size() == count) {
+                break;
             }
         }
         List<Integer> turns = new ArrayList<>();

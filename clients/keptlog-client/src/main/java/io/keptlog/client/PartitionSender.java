@@ -8,6 +8,7 @@ import io.keptlog.client.internal.Backoff;
 import io.keptlog.client.internal.Retry;
 import io.keptlog.client.internal.Sequence;
 import io.keptlog.client.internal.ServerRefused;
+import io.keptlog.client.internal.Transport;
 import java.io.IOException;
 import java.lang.System.Logger.Level;
 import java.net.HttpURLConnection;
@@ -17,6 +18,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
@@ -48,6 +50,9 @@ final class PartitionSender {
     /** That of the partition's present owner. */
     private final Supplier<RequestDispatcher> dispatcher;
 
+    /** Those of its topic, by owner. */
+    private final IntFunction<ProduceRequests> requests;
+
     private final int partition;
     private final SendQueue queue;
     private final Runnable onResult;
@@ -70,7 +75,12 @@ final class PartitionSender {
 
     /** @param onResult runs whenever an attempt has ended */
     PartitionSender(
-            ProducerContext producer, Supplier<RequestDispatcher> dispatcher, int partition, Runnable onResult) {
+            ProducerContext producer,
+            Supplier<RequestDispatcher> dispatcher,
+            IntFunction<ProduceRequests> requests,
+            int partition,
+            Runnable onResult) {
+        this.requests = requests;
         this.producer = producer;
         this.dispatcher = dispatcher;
         this.partition = partition;
@@ -81,6 +91,10 @@ final class PartitionSender {
 
     SendQueue queue() {
         return queue;
+    }
+
+    ProduceRequests requests(int owner) {
+        return requests.apply(owner);
     }
 
     int partition() {
@@ -364,7 +378,7 @@ final class PartitionSender {
         ClientContext.LOG.log(
                 Level.WARNING,
                 "The server has lost messages that it had confirmed, by a power failure or a restore: messages=" + lost
-                        + " path=" + dispatcher.get().eventsPath() + "?partition_id=" + partition);
+                        + " path=" + requests(Transport.ANY_SERVER).eventsPath() + "?partition_id=" + partition);
         startNewEpoch();
         queue.requeue(queue.inFlight());
         return true;

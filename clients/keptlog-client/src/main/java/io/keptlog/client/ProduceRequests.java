@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.ObjLongConsumer;
@@ -36,6 +37,8 @@ final class ProduceRequests {
     private static final long FALLBACK_NANOS = TimeUnit.MINUTES.toNanos(1);
     /** Even a message that is about to expire gets a request with a chance. */
     private static final long TIMEOUT_MIN_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+    /** A topic whose last request took so long shares none, so that no other topic waits for its turn behind it. */
+    private static final long SLOW_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
     /** The server takes more, but reserves memory for each. */
     private static final int BATCHES_MAX = 256;
 
@@ -54,6 +57,7 @@ final class ProduceRequests {
     private volatile long noRecordsUntilNanos = System.nanoTime();
     private volatile long combinedBytesMax;
     private volatile boolean topicIsCompressed;
+    private volatile boolean nextGoesAlone;
 
     /** @param onHead sees the head of each response before its results count, with the System.nanoTime at which its request was sent */
     ProduceRequests(ProducerContext producer, String topicPath, int owner, ObjLongConsumer<Answer> onHead) {
@@ -74,7 +78,12 @@ final class ProduceRequests {
         return System.nanoTime() - noBatchesUntilNanos >= 0;
     }
 
-    /** Whether a request with these attempts can take the next one too, which would make it this long. */
+    /** Whether this topic's batches may share a request with those of others. */
+    boolean canShare() {
+        return canCombine() && !nextGoesAlone && client.sharedRequests().isUsable();
+    }
+
+    /** Whether a request with these attempts can take the next one too, which is for this topic and would make it this long. */
     boolean canCombine(List<Attempt> attempts, Attempt next, long bytes) {
         return attempts.size() < BATCHES_MAX
                 && bytes <= combinedBytesMax
@@ -83,16 +92,20 @@ final class ProduceRequests {
                 && canCombine();
     }
 
-    /** Returns a further message for the partition of the last attempt, if both have idempotency keys and a request of this length has room. */
+    /**
+     * Returns a further message for the partition of the last attempt, if both have idempotency keys and a request of this length has room.
+     *
+     * @param bytesMax of the request, besides this topic's own limit
+     */
     @Nullable
-    Attempt pollBehind(List<Attempt> attempts, long bytes) {
+    Attempt pollBehind(List<Attempt> attempts, long bytes, long bytesMax) {
         Attempt last = attempts.get(attempts.size() - 1);
         boolean possible = !last.batch().hasSequence()
                 && last.batch().isBinary
                 && attempts.size() < BATCHES_MAX
                 && canCombine()
                 && System.nanoTime() - noChainsUntilNanos >= 0;
-        return possible ? last.sender().pollBehind(last, combinedBytesMax - bytes) : null;
+        return possible ? last.sender().pollBehind(last, Math.min(bytesMax, combinedBytesMax) - bytes) : null;
     }
 
     /** The server may have to hold a follower back, so it has a request of its own. */
@@ -112,39 +125,107 @@ final class ProduceRequests {
      */
     void send(List<Attempt> attempts, Runnable onPartialResponse) {
         Attempt first = attempts.get(0);
-        var response = new MultiBatchResponse(client, owner, attempts, onPartialResponse);
+        var call = new Batches(attempts, onPartialResponse);
         try {
             if (attempts.size() > 1 || (!first.batch().hasSequence() && isCombinable(first) && canCombine())) {
-                sendCombined(attempts, response);
+                call.answered(client.sendToOwner(call.build(), owner, Duration.ZERO));
             } else {
-                response.confirmOnly(sendAlone(first));
+                call.confirmOnly(sendAlone(first));
             }
         } catch (InterruptedException e) {
-            response.failRest(new IOException("The producer's thread was interrupted.", e));
+            call.failed(new IOException("The producer's thread was interrupted.", e));
         } catch (IOException | RuntimeException | Error e) {
-            response.failRest(e);
+            call.failed(e);
         }
     }
 
-    private void sendCombined(List<Attempt> attempts, MultiBatchResponse response)
-            throws IOException, InterruptedException {
-        var body = new MultiBatchBody(attempts);
-        boolean follows = attempts.stream().anyMatch(Attempt::follows);
+    /** The same as a call of a shared request. Null if the attempts have failed already. */
+    @Nullable
+    Call asCall(List<Attempt> attempts) {
+        var call = new Batches(attempts, () -> {});
         try {
-            Request request = binary(
-                    eventsPath + "?split=batches" + (follows ? "&follows=true" : ""), headers, body, timeout(attempts));
-            response.readAll(exchange(request.withOnPartialBody(response::readPart)));
-        } catch (ServerRefused refused) {
+            var unused = call.build();
+            return call;
+        } catch (IOException | RuntimeException | Error e) {
+            call.failed(e);
+            return null;
+        }
+    }
+
+    /** Attempts of this topic that are sent together. For one thread. */
+    private final class Batches implements Call {
+        private final List<Attempt> attempts;
+        private final MultiBatchResponse response;
+        private final long sentNanos = System.nanoTime();
+        /** Null unless they are sent with {@code split=batches}. */
+        private @Nullable Request request;
+
+        Batches(List<Attempt> attempts, Runnable onPartialResponse) {
+            this.attempts = attempts;
+            this.response = new MultiBatchResponse(client, owner, attempts, onPartialResponse);
+        }
+
+        Request build() throws IOException {
+            String path = eventsPath + "?split=batches" + (follows() ? "&follows=true" : "");
+            request = binary(path, headers, new MultiBatchBody(attempts), timeout(attempts))
+                    .withOnHead(head -> onHead.accept(head, sentNanos))
+                    .withOnPartialBody(response::readPart);
+            return request;
+        }
+
+        private boolean follows() {
+            return attempts.stream().anyMatch(Attempt::follows);
+        }
+
+        @Override
+        public Request request() {
+            return Objects.requireNonNull(request);
+        }
+
+        @Override
+        public void answered(Answer success) {
+            ended();
+            succeeded(success);
+            response.readAll(success);
+        }
+
+        void confirmOnly(Answer success) throws IOException {
+            ended();
+            response.confirmOnly(success);
+        }
+
+        @Override
+        public void failed(Throwable failure) {
+            ended();
+            if (request != null && failure instanceof ServerRefused refused && adaptTo(refused)) {
+                response.sendAgain(refused);
+            } else {
+                response.failRest(failure);
+            }
+        }
+
+        @Override
+        public void sendAlone(ServerRefused refused) {
+            nextGoesAlone = true;
+            response.sendAgain(refused);
+        }
+
+        private void ended() {
+            nextGoesAlone = System.nanoTime() - sentNanos >= SLOW_NANOS;
+        }
+
+        /** Returns whether only the form or the size of the request was refused, or it was damaged. */
+        private boolean adaptTo(ServerRefused refused) {
             if (isUnsupported(refused)) {
                 noBatchesUntilNanos = System.nanoTime() + FALLBACK_NANOS;
-            } else if (follows && field(refused).equals("follows")) {
+            } else if (follows() && field(refused).equals("follows")) {
                 noChainsUntilNanos = System.nanoTime() + FALLBACK_NANOS;
             } else if (refused.status() == HttpURLConnection.HTTP_ENTITY_TOO_LARGE && attempts.size() > 1) {
-                combinedBytesMax = body.length() / 2;
-            } else if (!wasDamagedOnItsWay(refused)) {
-                throw refused;
+                combinedBytesMax = new MultiBatchBody(attempts).length() / 2;
+            } else {
+                return wasDamagedOnItsWay(refused);
             }
-            response.sendAgain(refused);
+            return true;
         }
     }
 
@@ -220,9 +301,13 @@ final class ProduceRequests {
         long sentNanos = System.nanoTime();
         Answer answer =
                 client.sendToOwner(request.withOnHead(head -> onHead.accept(head, sentNanos)), owner, Duration.ZERO);
+        succeeded(answer);
+        return answer;
+    }
+
+    private void succeeded(Answer answer) {
         mismatches.set(0);
         topicIsCompressed = !answer.header("Keptlog-Stored-Compression").isEmpty();
-        return answer;
     }
 
     private static boolean isUnsupported(ServerRefused refused) {

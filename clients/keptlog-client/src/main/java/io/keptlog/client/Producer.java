@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 /**
  * Sends messages to any topic. Thread-safe, and fastest when all threads share one.
  * <p>A lone message is sent at once. Under load, messages that arrive while a request is in flight share the next one, whatever their
- * partitions, and a full request does not wait for the reply. The producer retries by itself, without duplicates, and keeps the order of each partition. Messages without a key are spread over the partitions.
+ * topics and partitions, and a full request does not wait for the reply. The producer retries by itself, without duplicates, and keeps the order of each partition. Messages without a key are spread over the partitions.
  * <p>Futures complete on the producer's threads, in the order of each partition. A callback must not wait for another receipt; use an
  * {@code Async} method of the future for slow work. Cancelling a future does not take its message back.
  */
@@ -24,6 +24,7 @@ public final class Producer implements AutoCloseable {
     private final NamedThreads threads = new NamedThreads("keptlog-producer", true);
     private final ClientContext.Resource resource = new ClientContext.Resource(false, () -> {}, this::close);
     private final ProducerContext shared;
+    private final Map<Integer, RequestDispatcher> dispatchers;
     private final int bufferBytes;
     private final Duration maxBlock;
     private final Duration deliveryTimeout;
@@ -49,6 +50,7 @@ public final class Producer implements AutoCloseable {
                 settings.requestsPerPartition,
                 settings.pipeliningPause,
                 settings.thresholds);
+        dispatchers = RequestDispatcher.byOwner(shared, owner -> true);
     }
 
     /**
@@ -88,7 +90,7 @@ public final class Producer implements AutoCloseable {
         if (known != null) {
             return known;
         }
-        var senders = new TopicProducer(shared, ClientContext.topicPath(name.stream(), name.topic()));
+        var senders = new TopicProducer(shared, dispatchers, ClientContext.topicPath(name.stream(), name.topic()));
         senders.fetchMetadata(deadlineNanos);
         return topics.computeIfAbsent(name, first -> senders);
     }

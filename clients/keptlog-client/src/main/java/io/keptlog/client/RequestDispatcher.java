@@ -2,19 +2,27 @@
 package io.keptlog.client;
 
 import io.keptlog.client.InFlightBatch.Attempt;
+import io.keptlog.client.internal.Transport;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.IntPredicate;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides when one topic's requests for one owner are sent, and which partitions' batches share a request. Each request has a thread and a connection.
+ * Decides when requests for one owner are sent, and which partitions' batches share a request. Each request has a thread and a connection.
+ * All topics of a producer use the same dispatcher, except for those that cannot {@link ProduceRequests#canShare share}.
  *
  * <p>Under load, one request is in flight, and the next one carries all partitions that became ready meanwhile. A request starts without waiting if
  * only a few messages are in flight, if it is full, or if those in flight are slow. So the number of requests depends on the load and the latency,
@@ -29,9 +37,13 @@ final class RequestDispatcher {
     private static final long USUAL_MAX_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     private final Thresholds thresholds;
+    /** Among how many dispatchers the messages are spread. */
     private final int owners;
+
     private final SenderThreads threads;
-    private final ProduceRequests requests;
+    private final SharedRequests shared;
+    private final int owner;
+    private final BooleanSupplier canCombine;
     private final Set<PartitionSender> ready = new LinkedHashSet<>();
     /** The requests that have had no partial response. */
     private final List<InFlightRequest> inFlight = new ArrayList<>();
@@ -64,26 +76,30 @@ final class RequestDispatcher {
         final Thread thread = Thread.currentThread();
         final long sentNanos = System.nanoTime();
         final int messages;
+        final ProduceRequests firstTopic;
 
-        InFlightRequest(List<Attempt> attempts) {
-            int sum = 0;
-            for (Attempt attempt : attempts) {
-                sum += attempt.batch().messages.size();
-            }
-            messages = sum;
+        InFlightRequest(GatheredRequest request) {
+            messages = request.messages();
+            firstTopic = request.firstTopic();
         }
     }
 
-    /** @param owners among how many dispatchers the topic's messages are spread */
-    RequestDispatcher(ProducerContext producer, ProduceRequests requests, int owners) {
-        this.owners = owners;
+    /** @param canCombine whether a request can have several batches */
+    RequestDispatcher(ProducerContext producer, int owner, BooleanSupplier canCombine) {
+        this.owner = owner;
+        this.owners = owner == Transport.ANY_SERVER ? 1 : producer.client().servers();
         this.thresholds = producer.thresholds();
         this.threads = producer.threads();
-        this.requests = requests;
+        this.shared = producer.client().sharedRequests();
+        this.canCombine = canCombine;
     }
 
-    String eventsPath() {
-        return requests.eventsPath();
+    /** Makes one dispatcher for each of the client's servers, and one for ANY_SERVER. */
+    static Map<Integer, RequestDispatcher> byOwner(ProducerContext producer, IntPredicate canCombine) {
+        return IntStream.range(Transport.ANY_SERVER, producer.client().servers())
+                .boxed()
+                .collect(Collectors.toMap(
+                        owner -> owner, owner -> new RequestDispatcher(producer, owner, () -> canCombine.test(owner))));
     }
 
     /** Has the partition polled for one of the next requests. */
@@ -142,7 +158,7 @@ final class RequestDispatcher {
         if (gathering || (ready.isEmpty() && overflow == null)) {
             return false;
         }
-        gathering = !requests.canCombine() || hasRoom();
+        gathering = !canCombine.getAsBoolean() || hasRoom();
         if (!gathering) {
             setTimer();
         }
@@ -155,7 +171,7 @@ final class RequestDispatcher {
     }
 
     private boolean hasRoom() {
-        long slowBeforeNanos = System.nanoTime() - slowNanos() * inFlight.size();
+        long slowBeforeNanos = System.nanoTime() - slowNanos() * requestsPerTopic();
         int recent = 0;
         int messages = 0;
         for (InFlightRequest request : inFlight) {
@@ -164,6 +180,16 @@ final class RequestDispatcher {
         }
         return messages * owners < thresholds.fewMessages
                 || recent < (hasFullBatch || overflow != null ? FULL_REQUESTS_MAX : 1);
+    }
+
+    /** On average, so that many stalled topics do not make the others wait longer than one does. */
+    private int requestsPerTopic() {
+        if (inFlight.size() <= 1) {
+            return inFlight.size();
+        }
+        Set<ProduceRequests> topics = new HashSet<>();
+        inFlight.forEach(request -> topics.add(request.firstTopic));
+        return inFlight.size() / topics.size();
     }
 
     /** Nothing else would notice that a request has become slow. */
@@ -177,18 +203,18 @@ final class RequestDispatcher {
 
     private void run() {
         while (true) {
-            List<Attempt> attempts = gather();
-            var request = new InFlightRequest(attempts);
-            startIf(() -> {
-                gathering = false;
-                if (!attempts.isEmpty()) {
-                    inFlight.add(request);
-                }
-            });
-            if (attempts.isEmpty()) {
+            GatheredRequest gathered = gather();
+            if (gathered.isEmpty()) {
+                startIf(() -> gathering = false);
                 return;
             }
-            send(attempts, request);
+            var request = new InFlightRequest(gathered);
+            startIf(() -> {
+                gathering = false;
+                inFlight.add(request);
+            });
+            send(gathered, request);
+
             synchronized (this) {
                 usualNanos += (Math.min(System.nanoTime() - request.sentNanos, USUAL_MAX_NANOS) - usualNanos) / 8;
                 inFlight.remove(request);
@@ -204,37 +230,28 @@ final class RequestDispatcher {
         }
     }
 
-    private void send(List<Attempt> attempts, InFlightRequest request) {
+    private void send(GatheredRequest gathered, InFlightRequest request) {
         threads.requestBegins(request.sentNanos);
         try {
             // After a partial response, the request only waits for slow partitions.
-            requests.send(attempts, () -> startIf(() -> inFlight.remove(request)));
+            gathered.send(() -> startIf(() -> inFlight.remove(request)));
         } finally {
             threads.requestEnded();
         }
     }
 
-    /** The attempts for one request; none if no ready partition has anything to send. */
-    private List<Attempt> gather() {
-        List<Attempt> attempts = new ArrayList<>();
-        long bytes = 0;
+    /** Empty if no ready partition has anything to send. */
+    private GatheredRequest gather() {
+        var request = new GatheredRequest(shared, owner);
         for (Attempt next = firstAttempt(); next != null; next = nextAttempt()) {
-            bytes += MultiBatchBody.length(next);
-            if (!attempts.isEmpty() && !requests.canCombine(attempts, next, bytes)) {
+            if (!request.offer(next)) {
                 synchronized (this) {
                     overflow = next;
                 }
                 break;
             }
-            attempts.add(next);
-            for (Attempt more = requests.pollBehind(attempts, bytes);
-                    more != null;
-                    more = requests.pollBehind(attempts, bytes)) {
-                bytes += MultiBatchBody.length(more);
-                attempts.add(more);
-            }
         }
-        return attempts;
+        return request;
     }
 
     private @Nullable Attempt firstAttempt() {

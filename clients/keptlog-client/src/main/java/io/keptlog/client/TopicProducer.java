@@ -23,10 +23,11 @@ final class TopicProducer {
     private static final String PARTITIONS_COUNT = "Keptlog-Partitions-Count";
 
     private final ProducerContext shared;
-    private final ProduceRequests requests;
     private final PartitionOwners owners;
-    /** By owner. */
-    private final Map<Integer, RequestDispatcher> dispatchers = new HashMap<>();
+    // All three by owner.
+    private final Map<Integer, ProduceRequests> requests = new HashMap<>();
+    private final Map<Integer, RequestDispatcher> ofAllTopics;
+    private final Map<Integer, RequestDispatcher> ofThisTopic;
 
     private final Map<Integer, PartitionSender> senders = new ConcurrentHashMap<>();
     /** Messages without a key stay with one partition until a request is answered, so that they form batches. */
@@ -36,19 +37,24 @@ final class TopicProducer {
     private volatile int partitions;
     private long changedNanos = System.nanoTime();
 
-    TopicProducer(ProducerContext shared, String path) {
+    TopicProducer(ProducerContext shared, Map<Integer, RequestDispatcher> ofAllTopics, String path) {
         this.shared = shared;
-        this.requests = new ProduceRequests(shared, path, Transport.ANY_SERVER, this::updatePartitionCount);
         this.owners = new PartitionOwners(shared.client(), path);
-        dispatchers.put(Transport.ANY_SERVER, new RequestDispatcher(shared, requests, 1));
-        for (int owner = 0; owner < shared.client().servers(); owner++) {
-            dispatchers.put(
-                    owner,
-                    new RequestDispatcher(
-                            shared,
-                            new ProduceRequests(shared, path, owner, this::updatePartitionCount),
-                            shared.client().servers()));
+        this.ofAllTopics = ofAllTopics;
+        this.ofThisTopic =
+                RequestDispatcher.byOwner(shared, owner -> requestsFor(owner).canCombine());
+        for (int owner : ofAllTopics.keySet()) {
+            requests.put(owner, new ProduceRequests(shared, path, owner, this::updatePartitionCount));
         }
+    }
+
+    private ProduceRequests requestsFor(int owner) {
+        return Objects.requireNonNull(requests.get(owner));
+    }
+
+    private RequestDispatcher dispatcherOf(int partition) {
+        int owner = owners.serverOf(partition);
+        return Objects.requireNonNull((requestsFor(owner).canShare() ? ofAllTopics : ofThisTopic).get(owner));
     }
 
     /** Asks for the number of partitions by sending no events, because a user who may only send cannot read the topic. */
@@ -58,7 +64,7 @@ final class TopicProducer {
                     long leftNanos = Math.max(deadlineNanos - System.nanoTime(), TimeUnit.SECONDS.toNanos(2));
                     Duration timeout = Duration.ofNanos(
                             Math.min(leftNanos, shared.client().requestTimeout().toNanos()));
-                    return requests.sendEmpty(timeout);
+                    return requestsFor(Transport.ANY_SERVER).sendEmpty(timeout);
                 });
         if (answer.header(PARTITIONS_COUNT).isEmpty()) {
             throw new KeptlogException(
@@ -110,7 +116,8 @@ final class TopicProducer {
     private PartitionSender newSender(int partition) {
         return new PartitionSender(
                 shared,
-                () -> Objects.requireNonNull(dispatchers.get(owners.serverOf(partition))),
+                () -> dispatcherOf(partition),
+                this::requestsFor,
                 partition,
                 () -> stickyPartition.updateAndGet(
                         now -> Integer.remainderUnsigned(now, Math.max(1, partitions)) == partition ? now + 1 : now));

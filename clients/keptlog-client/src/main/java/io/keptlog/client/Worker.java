@@ -39,10 +39,13 @@ public final class Worker implements AutoCloseable {
     private static final Duration GRACE = Duration.ofSeconds(5);
 
     private static final int BATCH_EVENTS = 100;
+    /** Instead of the length of a pause: until there is work. */
+    private static final long IDLE = -1;
 
     private final ClientContext context;
     private final String groupPath;
     private final ClaimFetcher claims;
+    private final IdleThreads idle;
     private final BatchHandler handler;
     private final boolean inBatches;
     private final boolean prefetches;
@@ -82,9 +85,11 @@ public final class Worker implements AutoCloseable {
                         ? Map.of("name", settings.group)
                         : Map.of("name", settings.group, "options", settings.groupOptions),
                 context.requestTimeout());
-        String parameters = "&max_messages=" + maxMessages + settings.lease;
         var owners = new PartitionOwners(context, settings.topicPath);
-        claims = new ClaimFetcher(context, groupPath, parameters, settings.partition, owners, createGroup, listener);
+        owners.askEarly();
+        claims = new ClaimFetcher(
+                context, groupPath, maxMessages, settings.lease, settings.partition, owners, createGroup, listener);
+        idle = new IdleThreads(context, claims, gate::mayStart, listener::onIdle);
         threads = settings.threadFactory == null
                 ? new NamedThreads("keptlog-worker-" + settings.group, false)
                 : new NamedThreads(settings.threadFactory);
@@ -124,7 +129,11 @@ public final class Worker implements AutoCloseable {
                 } finally {
                     gate.end();
                 }
-                var unused = stopping.await(pauseMillis, TimeUnit.MILLISECONDS);
+                if (pauseMillis == IDLE) {
+                    idle.rest();
+                } else {
+                    var unused = stopping.await(pauseMillis, TimeUnit.MILLISECONDS);
+                }
             }
         } catch (InterruptedException shutDown) {
             Thread.currentThread().interrupt();
@@ -167,8 +176,9 @@ public final class Worker implements AutoCloseable {
                     // A server that shuts down answers at once.
                     return System.nanoTime() - startNanos < ClaimFetcher.WAIT.toNanos() / 2
                             ? backoff.nextMillis(null)
-                            : 0;
+                            : IDLE;
                 }
+                idle.claimed(claim.events.size());
                 done = handle(claim);
             }
             return 0;
@@ -201,7 +211,7 @@ public final class Worker implements AutoCloseable {
 
     /** Returns null if this thread has nothing left to acknowledge. */
     private @Nullable Done handle(Claim claim) throws InterruptedException {
-        var lease = new Lease(context, timer, extensions, outage, gate::abandon, claim.path, claim.leaseMillis);
+        var lease = new Lease(claim, timer, extensions, outage, gate::abandon);
         lease.start(leases);
         if (prefetches && claim.events.size() > 1) {
             var shared = new SharedClaim(claim, lease, prefetchSizer, listener);
@@ -300,6 +310,7 @@ public final class Worker implements AutoCloseable {
     public void stop() {
         stopping.countDown();
         gate.stop();
+        idle.wakeAll();
     }
 
     /**
@@ -308,6 +319,7 @@ public final class Worker implements AutoCloseable {
      */
     public void pause() {
         gate.setPaused(true);
+        idle.wakeAll();
     }
 
     /** Ends a {@link #pause}. It does not resume a group that is paused on the server; see {@link GroupInfo#isPaused}. */

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import io.keptlog.client.internal.Answer;
+import io.keptlog.client.internal.Request;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Sends one worker's calls to the owner of their partition, and decides which of them may wait for a shared request.
+ * Waiting slows down a worker that has a backlog. One that keeps up only gets larger claims from it. Thread-safe.
+ */
+final class GroupRequests {
+    private static final long KEEPS_UP_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    /** A group with limits hands out one at a time whatever its backlog, and two also come together at a low rate. */
+    private static final int BUSY_FROM_EVENTS = 3;
+    /** A larger reply gains nothing from sharing, and the server would have to hold it in memory. */
+    private static final int SHARED_REPLY_MAX_BYTES = 128 << 10;
+
+    final ClientContext client;
+    final String groupPath;
+    private final PartitionOwners owners;
+    private volatile long keepsUpUntilNanos = System.nanoTime();
+
+    GroupRequests(ClientContext client, String groupPath, PartitionOwners owners) {
+        this.client = client;
+        this.groupPath = groupPath;
+        this.owners = owners;
+    }
+
+    /** Notes a claim that had events. */
+    void claimed(int events, int asked, int replyBytes) {
+        if (events >= asked || replyBytes > SHARED_REPLY_MAX_BYTES) {
+            keepsUpUntilNanos = System.nanoTime();
+        } else if (events >= BUSY_FROM_EVENTS) {
+            keepsUpUntilNanos = System.nanoTime() + KEEPS_UP_NANOS;
+        }
+    }
+
+    /** Counts a call for which one of the worker's threads waits, and says whether it should share a request. */
+    boolean shouldShare() {
+        return client.workerCalls().shouldShare(groupPath) && System.nanoTime() - keepsUpUntilNanos < 0;
+    }
+
+    /** One attempt to acknowledge or release. */
+    Answer settle(Request request, int partition) throws IOException, InterruptedException {
+        return send(request, partition, shouldShare());
+    }
+
+    /** One attempt to extend a lease, which holds up no handler. */
+    Answer extend(Request request, int partition) throws IOException, InterruptedException {
+        return send(request, partition, client.workerCalls().shouldShare(groupPath));
+    }
+
+    private Answer send(Request request, int partition, boolean shared) throws IOException, InterruptedException {
+        int owner = owners.serverOf(partition);
+        Answer answer = shared ? client.workerCalls().share(request, owner) : null;
+        return answer != null ? answer : client.sendToOwner(request, owner, Duration.ZERO);
+    }
+}
