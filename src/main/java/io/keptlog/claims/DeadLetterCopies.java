@@ -4,6 +4,7 @@ package io.keptlog.claims;
 import com.google.common.collect.ImmutableMap;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Maps;
+import com.google.common.collect.Range;
 import io.keptlog.claims.StepExecutor.Caller;
 import io.keptlog.claims.StepExecutor.Step;
 import io.keptlog.domain.Deadline;
@@ -52,6 +53,9 @@ final class DeadLetterCopies {
     private record Seen(long version, long moves) {}
 
     private final Map<DeadLetterCopy.Partition, Seen> seen = new ConcurrentHashMap<>();
+    /** The places whose recovery reports have been looked at since the group was loaded. */
+    private final Set<DeadLetterCopy.Partition> compared = ConcurrentHashMap.newKeySet();
+
     private final AtomicLong moves = new AtomicLong();
     private volatile long removeAtMillis;
 
@@ -158,11 +162,13 @@ final class DeadLetterCopies {
         }
         Map<DeadLetterCopy.Partition, Long> places = oldestCopies(JobCategory.ALL, deadline);
         seen.keySet().retainAll(places.keySet());
+        compared.retainAll(places.keySet());
         places.forEach((place, oldest) -> {
             try {
                 if (!asking.passed()) {
                     follow(place, oldest, depth, asking);
                     loseWithoutMessage(place, oldest, asking, deadline);
+                    takeBackRemoved(place, asking);
                 }
             } catch (KeptlogException e) {
                 LOG.debug("Moved dead letters count as unfinished: {}: {}", partition, e.reason());
@@ -247,19 +253,16 @@ final class DeadLetterCopies {
     /** @param hasLost if so, a copy that cannot be read any more may be one that the queue has lost */
     private void settle(
             LetterOwner.Queue queue, Map<Long, DeadLetterCopy> finished, boolean hasLost, Deadline deadline) {
-        var originals = new HashMap<Long, Long>();
-        finished.forEach((original, copy) -> originals.put(copy.offset(), original));
-        Map<Long, CopyState> states = find(queue, originals);
+        Map<Long, CopyState> states = statesOf(queue, finished);
         // A queue counts no loss if a repair cuts what it has not read, and then finishes the next message there.
         LongPredicate mayBeLost = hasLost || !states.containsValue(CopyState.EXPIRED)
                 ? offset -> hasLost
-                : environment.actions().get().reportedOffsets(queue.partition());
+                : environment.actions().get().reportedOffsets(queue.partition())::contains;
         Map<Long, DeadLetterCopy> ended = Maps.filterEntries(finished, letter -> {
-            long offset = letter.getValue().offset();
-            CopyState state = states.get(offset);
-            // After a cut, two letters can have had the same offset.
-            return letter.getKey().equals(originals.get(offset))
-                    && (state == CopyState.PRESENT || (state == CopyState.EXPIRED && !mayBeLost.test(offset)));
+            CopyState state = states.get(letter.getKey());
+            return state == CopyState.PRESENT
+                    || (state == CopyState.EXPIRED
+                            && !mayBeLost.test(letter.getValue().offset()));
         });
         Map<Long, DeadLetterCopy> doubtful =
                 Maps.filterEntries(finished, letter -> !ended.containsKey(letter.getKey()));
@@ -267,6 +270,47 @@ final class DeadLetterCopies {
             machine.decisions.discardedInQueue(ended);
             machine.decisions.takeBack(doubtful);
         });
+    }
+
+    /**
+     * Takes back the letters that a repair has removed from their queue. Otherwise they would end with that queue, or
+     * with the messages that reuse their offsets once a restore has dropped the reports.
+     */
+    private void takeBackRemoved(DeadLetterCopy.Partition place, Deadline deadline) {
+        if (compared.contains(place)
+                || !environment.catalog().uses(Format.BALANCES)
+                || !(ownerOf(place) instanceof LetterOwner.Queue queue)) {
+            return;
+        }
+        for (Range<Long> reported :
+                environment.actions().get().reportedOffsets(queue.partition()).asRanges()) {
+            var copies = OffsetRanges.range(reported.lowerEndpoint(), reported.upperEndpoint());
+            forEachBatch(place, copies, deadline, letters -> {
+                Map<Long, CopyState> states = statesOf(queue, letters);
+                Map<Long, DeadLetterCopy> removed =
+                        Maps.filterKeys(letters, original -> states.get(original) != CopyState.PRESENT);
+                executor.run(Caller.SERVER, deadline, machine -> machine.decisions.takeBack(removed));
+            });
+        }
+        compared.add(place);
+    }
+
+    /** Both maps go by the offsets of the jobs. */
+    private Map<Long, CopyState> statesOf(LetterOwner.Queue queue, Map<Long, DeadLetterCopy> letters) {
+        var states = new HashMap<Long, CopyState>();
+        // After a cut, several letters can have had the same offset, and any of them may be the one that has it now.
+        while (states.size() < letters.size()) {
+            var originals = new HashMap<Long, Long>();
+            letters.forEach((original, copy) -> {
+                if (!states.containsKey(original)) {
+                    originals.put(copy.offset(), original);
+                }
+            });
+            Map<Long, CopyState> found = find(queue, originals);
+            originals.forEach(
+                    (offset, original) -> states.put(original, found.getOrDefault(offset, CopyState.MISSING)));
+        }
+        return states;
     }
 
     private void takeBack(DeadLetterCopy.Partition place, OffsetRanges copies, Deadline deadline) {

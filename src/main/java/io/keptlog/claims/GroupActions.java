@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import com.google.common.collect.RangeSet;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.TopicEntry;
@@ -13,7 +14,6 @@ import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.carry.CarryLog;
 import java.util.List;
 import java.util.Map;
-import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -34,8 +34,8 @@ public interface GroupActions {
     /** What this carry log has lost according to the recovery reports, oldest first. */
     List<StartOffset.Loss> losses(CarryLog carry);
 
-    /** Whether a recovery report names an offset of this partition, which another message may have had since. */
-    LongPredicate reportedOffsets(PartitionSpec partition);
+    /** The offsets of this partition that recovery reports name, which other messages may have had since. */
+    RangeSet<Long> reportedOffsets(PartitionSpec partition);
 
     /** Waits for a deletion in the partition that has begun. It may be called inside a step. */
     void awaitDeletion(PartitionSpec partition);

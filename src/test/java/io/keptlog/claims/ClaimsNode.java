@@ -3,6 +3,8 @@ package io.keptlog.claims;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.common.collect.ImmutableRangeSet;
+import com.google.common.collect.RangeSet;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
@@ -57,7 +59,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
-import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 import java.util.stream.LongStream;
 
@@ -337,8 +338,8 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
     }
 
     @Override
-    public LongPredicate reportedOffsets(PartitionSpec partition) {
-        return offset -> false;
+    public RangeSet<Long> reportedOffsets(PartitionSpec partition) {
+        return ImmutableRangeSet.of();
     }
 
     @Override

@@ -132,6 +132,23 @@ class DeadLetterHistoriesTest extends WrittenHistory {
     }
 
     @Test
+    void aLetterThatARepairCutsOutOfItsQueueDoesNotEndWhenThatQueueIsDeleted() {
+        Group queue = queue("t0");
+        Group source = queue("t1");
+        redrive(source, queue);
+        send(source.topic);
+        Message cut = send(source.topic);
+        failAll(source);
+
+        damage(queue.topic.identify(cut.payload), true);
+        assertThat(count(source, "dead")).isEqualTo(2);
+        Topics.delete(queue.topic);
+
+        decide(source, "retry");
+        assertThat(work(source)).containsExactly(cut);
+    }
+
+    @Test
     void aDeadLetterStaysInPlaceWhenTheUserWhoNamedItsTopicIsDeleted() {
         Topic failed = topic("t0");
         Group source = group(topic("t1"), "source", "max_deliveries", "1");

@@ -3,6 +3,7 @@ package io.keptlog.model;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** What a server still knows after it was restored from its archive. */
@@ -27,5 +28,27 @@ class RestoreHistoriesTest extends WrittenHistory {
         idle("1h");
 
         assertThat(work(group).size() + count(group, "lost")).isOne();
+    }
+
+    @Test
+    void aLetterThatARepairHasCutOutOfItsQueueIsStillDeadAfterARestore() {
+        Group queue = queue("t0");
+        Topics.set(queue.topic, Map.of("message_expiry", "60s"));
+        Group source = queue("t1");
+        redrive(source, queue);
+        Message job = send(source.topic);
+        failAll(source);
+        damage(queue.topic.identify(job.payload), true);
+        assertThat(count(source, "dead")).isOne();
+        Message next = send(queue.topic);
+        assertThat(work(queue)).containsExactly(next);
+        idle("10m");
+        assertThat(queue.topic.read()).isEmpty();
+
+        Disturbances.restore(model);
+        Disturbances.resolveReports(model);
+
+        decide(source, "retry");
+        assertThat(work(source)).containsExactly(job);
     }
 }

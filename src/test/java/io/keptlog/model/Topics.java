@@ -63,8 +63,11 @@ final class Topics {
     }
 
     static void delete(Model model, Dice dice) {
-        Topic topic = dice.pick(model.topics());
-        model.api.http("DELETE", topic.path, "").insist();
+        delete(dice.pick(model.topics()));
+    }
+
+    static void delete(Topic topic) {
+        topic.model.api.http("DELETE", topic.path, "").insist();
         topic.deleted();
     }
 

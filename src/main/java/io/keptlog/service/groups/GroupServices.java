@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.groups;
 
+import com.google.common.collect.Range;
+import com.google.common.collect.RangeSet;
+import com.google.common.collect.TreeRangeSet;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.claims.DeadLetterActions;
 import io.keptlog.claims.GroupActions;
@@ -9,7 +12,6 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
-import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
@@ -26,7 +28,6 @@ import io.keptlog.storage.RecoveryReports;
 import io.keptlog.storage.carry.CarryLog;
 import java.util.List;
 import java.util.Map;
-import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -72,12 +73,13 @@ public final class GroupServices implements GroupActions {
     }
 
     @Override
-    public LongPredicate reportedOffsets(PartitionSpec partition) {
-        List<RecoveryReport> own = reports.list().stream()
+    public RangeSet<Long> reportedOffsets(PartitionSpec partition) {
+        return TreeRangeSet.create(reports.list().stream()
                 .filter(report ->
                         partition.ref().equals(report.partition()) && report.incarnation() == partition.incarnation())
-                .toList();
-        return offset -> own.stream().anyMatch(report -> report.fromOffset() <= offset && offset < report.toOffset());
+                .filter(report -> report.fromOffset() < report.toOffset())
+                .map(report -> Range.closedOpen(report.fromOffset(), report.toOffset()))
+                .toList());
     }
 
     @Override
