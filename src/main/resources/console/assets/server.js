@@ -7,8 +7,8 @@ let cluster = null;
 let topicOptions = null;
 let streamOptions = null;
 
-/** The nodes; on one node there is one. */
-export function nodes() {
+/** Its list of nodes is out of date as soon as one leaves. */
+function metadata() {
   cluster ??= get('/cluster/metadata').catch((e) => {
     cluster = null;
     throw e;
@@ -18,7 +18,7 @@ export function nodes() {
 
 /** Whether messages are kept by bookies. */
 export async function clustered() {
-  return (await nodes()).name !== SINGLE;
+  return (await metadata()).name !== SINGLE;
 }
 
 export function optionsOfTopics() {

@@ -2,9 +2,9 @@
 // The archive: whether it works, how far it is behind, and which moments can be restored. The page refreshes itself.
 import * as format from '../format.js';
 import {get} from '../api.js';
-import {fill, h, update} from '../dom.js';
-import {repeat} from '../repeat.js';
-import {card, empty, errorBox, facts, heading, pill, tile} from '../ui.js';
+import {h} from '../dom.js';
+import {refreshing} from '../repeat.js';
+import {card, empty, facts, heading, pill, tile} from '../ui.js';
 
 const REFRESH_EVERY_MILLIS = 3_000;
 const STATES = {
@@ -15,20 +15,9 @@ const STATES = {
 };
 
 export async function archivePage({signal}) {
-  const [stale, live] = [h('div', {}), h('div', {})];
-  update(live, content(await get('/archive', {signal})));
-  repeat(signal, REFRESH_EVERY_MILLIS, async () => {
-    try {
-      update(live, content(await get('/archive', {signal})));
-      fill(stale);
-    } catch (e) {
-      if (!signal.aborted) {
-        update(stale, errorBox({message: `This page is out of date. ${e.message}`, code: e.code}));
-      }
-    }
-  });
+  const live = await refreshing(signal, REFRESH_EVERY_MILLIS, async () => content(await get('/archive', {signal})));
   const note = 'The copy of this server’s data in a second place, from which it can be restored. Times are in UTC.';
-  return {title: 'Archive', node: h('div', {}, heading('Archive', {note}), stale, live)};
+  return {title: 'Archive', node: h('div', {}, heading('Archive', {note}), live)};
 }
 
 const ago = (iso) => `${format.span(Math.max(0, Date.now() - Date.parse(iso)) / 1000)} ago`;

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-// The brokers, which serve requests, and the bookies, which store messages.
+// The brokers, which serve requests, and the bookies, which store messages. The page refreshes itself.
 import {get} from '../api.js';
 import {h} from '../dom.js';
 import {bytes, count, plural, span} from '../format.js';
 import {loadNames} from '../names.js';
-import {nodes} from '../server.js';
+import {refreshing} from '../repeat.js';
 import {card, heading, pill, table} from '../ui.js';
 import {spaced} from '../words.js';
 
+const REFRESH_EVERY_MILLIS = 3_000;
 const SYNCS = {
   synced: {text: 'on', tone: 'good'},
   not_synced: {text: 'off', tone: 'bad'},
@@ -21,10 +22,15 @@ const NAMES_MILLIS = 3000;
 const KNOWN = ['id', 'writable', 'journal_sync', 'disk_used_ratio', 'disk_free_bytes'];
 
 export async function clusterPage({signal}) {
+  const live = await refreshing(signal, REFRESH_EVERY_MILLIS, () => content(signal));
+  return {title: 'Cluster', node: h('div', {}, heading('Cluster', {note: 'Brokers serve requests. Bookies store the messages.'}), live)};
+}
+
+async function content(signal) {
   const status = await get('/cluster/status', {signal});
   // Without ZooKeeper, a node knows nothing else.
   const cards = status.nodes.some((n) => n.broker === 'unknown') ? [] : await roleCards(signal);
-  return {title: 'Cluster', node: h('div', {}, heading('Cluster', {note: 'Brokers serve requests. Bookies store the messages.'}), redundancyCard(status), ...cards)};
+  return [redundancyCard(status), ...cards];
 }
 
 function redundancyCard({redundant, reasons, nodes: list, oldest_check_seconds: oldest, healing}) {
@@ -47,7 +53,7 @@ function redundancyCard({redundant, reasons, nodes: list, oldest_check_seconds: 
 
 async function roleCards(signal) {
   const [brokers, bookies, zooKeeper, ownerless, owners] = await Promise.all([
-    nodes(),
+    get('/cluster/metadata', {signal}),
     get('/bookies', {signal}),
     get('/cluster/zookeeper', {signal}),
     get('/cluster/partitions?without_owner=true', {signal}),

@@ -28,6 +28,11 @@ class ConsoleClusterIT {
                 Browser browser =
                         Browser.open(URI.create(cluster.addresses.getFirst()).getPort())) {
             shows(browser, cluster.brokers.getFirst());
+
+            // Nobody reloads the page.
+            cluster.signal("broker-2", "TERM");
+            browser.awaitText("main", "There is no second broker.");
+            browser.awaitTrue("return document.querySelector('table.data').tBodies[0].rows.length === 1");
         }
     }
 
