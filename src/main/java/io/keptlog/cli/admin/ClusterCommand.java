@@ -49,7 +49,7 @@ public final class ClusterCommand {
                             fallbackValue = "10m",
                             converter = Time.class,
                             description =
-                                    "Wait until a node could be lost, also while the server starts, for at most this long or 10m.")
+                                    "Wait until a node could be lost and no copies are being restored, also while the server starts, for at most this long or 10m.")
                     @Nullable
                     Duration wait)
             throws IOException, InterruptedException {
@@ -60,6 +60,7 @@ public final class ClusterCommand {
         }
     }
 
+    /** Two of three copies make the status good long before a replaced disk is full again, so this also waits for that. */
     private static JsonNode await(ServerClient client, Deadline deadline) throws IOException, InterruptedException {
         String told = "";
         Deadline nextProgress = Deadline.inMillis(0);
@@ -67,16 +68,16 @@ public final class ClusterCommand {
             String reason;
             try {
                 JsonNode status = client.get(PATH);
-                if (isRedundant(status)) {
+                if (isRedundant(status) && !status.has("healing")) {
                     return status;
                 }
-                reason = safe(status.path("reasons").path(0));
+                reason = isRedundant(status) ? told : safe(status.path("reasons").path(0));
                 if (status.has("healing") && nextProgress.passed()) {
                     System.err.println(healing(status));
                     nextProgress = Deadline.in(PROGRESS_EVERY);
                 }
             } catch (IOException e) {
-                if (e instanceof ServerRefused refused && refused.status() < HttpURLConnection.HTTP_INTERNAL_ERROR) {
+                if (isRefusal(e)) {
                     throw e;
                 }
                 reason = Output.reason(e);
@@ -88,6 +89,11 @@ public final class ClusterCommand {
             TimeUnit.NANOSECONDS.sleep(Math.min(ASK_EVERY.toNanos(), deadline.remainingNanos()));
         }
         return client.get(PATH);
+    }
+
+    /** Any other failure may pass, as when a node restarts or ZooKeeper elects a leader. */
+    static boolean isRefusal(IOException failure) {
+        return failure instanceof ServerRefused refused && refused.status() < HttpURLConnection.HTTP_INTERNAL_ERROR;
     }
 
     private static String healing(JsonNode status) {

@@ -25,6 +25,9 @@ import tools.jackson.databind.JsonNode;
 final class ClusterRemoveCommand extends ServerCommand {
     private static final Duration ASK_EVERY = Duration.ofSeconds(1);
 
+    /** Once a removal has begun, it outlasts an outage of this length. */
+    private static final Duration OUTAGE_MAX = Duration.ofMinutes(2);
+
     @Mixin
     private final OutputOption output = new OutputOption();
 
@@ -42,17 +45,27 @@ final class ClusterRemoveCommand extends ServerCommand {
     protected void run(ServerClient client) throws IOException, InterruptedException {
         var deadline = Deadline.in(wait);
         String told = "";
+        Deadline answerDue = Deadline.inMillis(0);
         while (true) {
-            JsonNode removal = client.delete(ServerClient.path("bookies", name));
-            String state = removal.path("state").asString();
-            if (state.equals("removed")) {
-                output.print(removal, "Removed " + name + ". Its data is not needed any more.");
-                return;
+            String progress;
+            try {
+                JsonNode removal = client.delete(ServerClient.path("bookies", name));
+                String state = removal.path("state").asString();
+                if (state.equals("removed")) {
+                    output.print(removal, "Removed " + name + ". Its data is not needed any more.");
+                    return;
+                }
+                answerDue = Deadline.in(OUTAGE_MAX);
+                progress = state.equals("empty")
+                        ? "No ledger needs " + name + " any more. Stop it now."
+                        : "Moving its copies: "
+                                + Output.count(removal.path("ledgers").asLong(), "ledger") + " left.";
+            } catch (IOException e) {
+                if (ClusterCommand.isRefusal(e) || answerDue.passed()) {
+                    throw e;
+                }
+                progress = "Waiting: " + Output.reason(e);
             }
-            String progress = state.equals("empty")
-                    ? "No ledger needs " + name + " any more. Stop it now."
-                    : "Moving its copies: "
-                            + Output.count(removal.path("ledgers").asLong(), "ledger") + " left.";
             if (deadline.passed()) {
                 throw new Impossible(name + " is not removed yet; run this command again. " + progress);
             }
