@@ -19,7 +19,8 @@ class ClusterWaitsTest {
     private static final Answer RESTORING =
             new Answer(200, "{'redundant': true, 'healing': {'bytes_left': 2097152, 'seconds_left': 20}}");
     private static final Answer MOVING = new Answer(202, "{'state': 'moving', 'ledgers': 3}");
-    private static final Answer UNAVAILABLE = new Answer(503, "{'code': 'quorum_unavailable', 'reason': 'The ledgers cannot be listed.'}");
+    private static final Answer UNAVAILABLE =
+            new Answer(503, "{'code': 'quorum_unavailable', 'reason': 'The ledgers cannot be listed.'}");
 
     @TempDir
     Path directory;
@@ -76,7 +77,10 @@ class ClusterWaitsTest {
 
     @Test
     void aRemovalEndsAtARefusalAndIfItCannotBegin() throws IOException {
-        CommandRun refused = run("cluster remove four:3100", MOVING, new Answer(412, "{'code': 'precondition_failed', 'reason': 'Too few.'}"));
+        CommandRun refused = run(
+                "cluster remove four:3100",
+                MOVING,
+                new Answer(412, "{'code': 'precondition_failed', 'reason': 'Too few.'}"));
         CommandRun notBegun = run("cluster remove four:3100", UNAVAILABLE);
 
         assertThat(refused.exitCode()).isOne();

@@ -71,7 +71,8 @@ public final class ClusterCommand {
                 if (isRedundant(status) && !status.has("healing")) {
                     return status;
                 }
-                reason = isRedundant(status) ? told : safe(status.path("reasons").path(0));
+                reason =
+                        isRedundant(status) ? told : safe(status.path("reasons").path(0));
                 if (status.has("healing") && nextProgress.passed()) {
                     System.err.println(healing(status));
                     nextProgress = Deadline.in(PROGRESS_EVERY);

@@ -134,7 +134,11 @@ record BookieRemoval(
                 }
                 moved++;
             } catch (KeptlogException e) {
-                failure = e;
+                if (isDeleted(ledger)) {
+                    moved++;
+                } else {
+                    failure = e;
+                }
             }
             if (turn.passed()) {
                 break;
@@ -144,6 +148,14 @@ record BookieRemoval(
             throw refusal(bookie, failure.reason());
         }
         return moved;
+    }
+
+    /** Retention deletes ledgers at any time, and owners replace those of their offsets when a bookie leaves. */
+    private boolean isDeleted(LedgerMetadata ledger) {
+        return client.ledgers(List.of(ledger.getLedgerId()), Map.of(), lookUp())
+                        .getFirst()
+                        .policy()
+                == null;
     }
 
     private void forget(String bookie) {

@@ -22,6 +22,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -40,6 +41,29 @@ class BookieRemovalTest {
                         .filter(broker.storage::lacksConfirmedEntries)
                         .map(PartitionSpec::ref),
                 Duration.ZERO);
+    }
+
+    @Test
+    void aLedgerThatIsDeletedWhileItMovesIsNoReasonToRefuse(@TempDir Path directory) throws Exception {
+        try (var cluster = new LocalCluster(directory, 3);
+                var broker = new LedgerFixture(cluster)) {
+            broker.awaitWritableBookies(3);
+            String bookie;
+            try (LedgerLog log = broker.create(spec, QuorumPolicy.DEFAULT)) {
+                LedgerFixture.append(log, "soon deleted");
+                bookie = log.ensemble().getFirst();
+            }
+            var deleted = new AtomicBoolean();
+            var deleting = new LedgerRepair(broker.client, RepairRoom.UNLIMITED, bytes -> {
+                if (!deleted.getAndSet(true)) {
+                    broker.storage.delete(spec);
+                }
+            });
+            var removal = new BookieRemoval(broker.client, deleting, List.of(), Optional::empty, Duration.ZERO);
+
+            assertThat(removal.step(bookie, List.of(), soon())).isEqualTo(new Removal(bookie, Removal.State.MOVING, 0));
+            assertThat(deleted).isTrue();
+        }
     }
 
     @Test
