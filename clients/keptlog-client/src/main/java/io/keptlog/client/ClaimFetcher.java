@@ -140,6 +140,11 @@ final class ClaimFetcher {
         }
     }
 
+    /** Whether the worker keeps up, and its last call was for a shared request. */
+    boolean isSharing() {
+        return requests.isSharing();
+    }
+
     /** False for a while after {@link #awaitWork} has failed, as it does with a server before 0.5.0. */
     boolean canAwaitWork() {
         return System.nanoTime() - noIdleWaitUntilNanos >= 0;

@@ -21,6 +21,7 @@ final class GroupRequests {
     final ClientContext client;
     final String groupPath;
     private final PartitionOwners owners;
+    private volatile boolean clientIsBusy;
     private volatile long keepsUpUntilNanos = System.nanoTime();
 
     GroupRequests(ClientContext client, String groupPath, PartitionOwners owners) {
@@ -30,17 +31,25 @@ final class GroupRequests {
     }
 
     /** Notes a claim that had events. */
-    void claimed(int events, int asked, int replyBytes) {
+    synchronized void claimed(int events, int asked, int replyBytes) {
         if (events >= asked || replyBytes > SHARED_REPLY_MAX_BYTES) {
             keepsUpUntilNanos = System.nanoTime();
         } else if (events >= BUSY_FROM_EVENTS) {
             keepsUpUntilNanos = System.nanoTime() + KEEPS_UP_NANOS;
+        } else if (events == 1) {
+            // When the load ends, jobs should soon come at once again.
+            keepsUpUntilNanos -= KEEPS_UP_NANOS / 4;
         }
     }
 
     /** Counts a call for which one of the worker's threads waits, and says whether it should share a request. */
     boolean shouldShare() {
-        return client.workerCalls().shouldShare(groupPath) && System.nanoTime() - keepsUpUntilNanos < 0;
+        clientIsBusy = client.workerCalls().shouldShare(groupPath);
+        return isSharing();
+    }
+
+    boolean isSharing() {
+        return clientIsBusy && System.nanoTime() - keepsUpUntilNanos < 0;
     }
 
     /** One attempt to acknowledge or release. */

@@ -8,11 +8,15 @@ import java.util.Set;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Shares prefetched events between a worker's threads. An idle thread joins another thread's claim, waits for a claim request that is in flight,
  * or sends its own. It waits only if the previous claim had work for several threads, so with slow or rare jobs each thread claims for itself.
+ *
+ * <p>A busy worker that keeps up has one claim at a time. A second request that waits would take each send by itself, and
+ * every claim costs the server two writes. Its other threads claim once that one has made no progress for a moment.
  * Thread-safe.
  */
 final class WorkSharing {
@@ -28,6 +32,16 @@ final class WorkSharing {
     private int waiting;
     /** How many threads the last claim had work for, besides its own. */
     private int helpers;
+    /** Whether a claim is being handled, whose acknowledgement will claim again. */
+    private boolean handling;
+    /** When the last claim request began or brought events. */
+    private long progressNanos = System.nanoTime();
+
+    private final BooleanSupplier oneAtATime;
+
+    WorkSharing(BooleanSupplier oneAtATime) {
+        this.oneAtATime = oneAtATime;
+    }
 
     /** Returns the claim that this thread has joined. If it returns null, the thread must send a claim request and then call {@link #claimed}. */
     @Nullable
@@ -35,7 +49,7 @@ final class WorkSharing {
         lock.lock();
         try {
             // A stalled partition can hold a request for minutes.
-            long leftNanos = SharedClaim.HOLD_MAX.toNanos();
+            long endNanos = System.nanoTime() + SharedClaim.HOLD_MAX.toNanos();
             while (true) {
                 for (SharedClaim shared = offered.peek(); shared != null; shared = offered.peek()) {
                     if (shared.join()) {
@@ -43,13 +57,18 @@ final class WorkSharing {
                     }
                     offered.remove();
                 }
-                if (leftNanos <= 0 || !isWorkComing()) {
-                    claiming.add(Thread.currentThread());
+                long nowNanos = System.nanoTime();
+                long leftNanos = isWorkComing() ? endNanos - nowNanos : 0;
+                if ((handling || !claiming.isEmpty()) && oneAtATime.getAsBoolean()) {
+                    leftNanos = progressNanos + SharedClaim.HOLD_MAX.toNanos() - nowNanos;
+                }
+                if (leftNanos <= 0) {
+                    beginClaim();
                     return null;
                 }
                 waiting++;
                 try {
-                    leftNanos = changed.awaitNanos(leftNanos);
+                    var unused = changed.awaitNanos(leftNanos);
                 } finally {
                     waiting--;
                 }
@@ -58,6 +77,11 @@ final class WorkSharing {
             changed.signal();
             lock.unlock();
         }
+    }
+
+    private void beginClaim() {
+        claiming.add(Thread.currentThread());
+        progressNanos = System.nanoTime();
     }
 
     private boolean isWorkComing() {
@@ -70,7 +94,12 @@ final class WorkSharing {
         try {
             offered.removeIf(old -> !old.needsHelp());
             boolean enough = offered.size() + claiming.size() >= CLAIMS_AHEAD && (!offered.isEmpty() || isWorkComing());
-            return !enough && claiming.add(Thread.currentThread());
+            handling = false;
+            if (enough || (!claiming.isEmpty() && oneAtATime.getAsBoolean())) {
+                return false;
+            }
+            beginClaim();
+            return true;
         } finally {
             lock.unlock();
         }
@@ -79,13 +108,18 @@ final class WorkSharing {
     /**
      * Does nothing if this thread was not claiming.
      *
+     * @param hasEvents whether the request has brought any
      * @param shared null if it has nothing to share
      */
-    void claimed(@Nullable SharedClaim shared) {
+    void claimed(boolean hasEvents, @Nullable SharedClaim shared) {
         lock.lock();
         try {
             if (claiming.remove(Thread.currentThread())) {
                 offered.removeIf(old -> !old.needsHelp());
+                if (hasEvents) {
+                    handling = true;
+                    progressNanos = System.nanoTime();
+                }
                 helpers = shared == null ? 0 : shared.parallelism - 1;
                 if (shared != null && helpers > 0) {
                     offered.add(shared);

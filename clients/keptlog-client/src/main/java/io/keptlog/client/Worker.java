@@ -58,7 +58,7 @@ public final class Worker implements AutoCloseable {
     private final ThreadPoolExecutor extensions;
     private final WorkerGate gate = new WorkerGate();
     private final PrefetchSizer prefetchSizer = new PrefetchSizer();
-    private final WorkSharing sharing = new WorkSharing();
+    private final WorkSharing sharing;
     private final AtomicInteger running;
     private final ClientContext.Resource resource = new ClientContext.Resource(true, this::stop, this::close);
     private final Set<Lease> leases = ConcurrentHashMap.newKeySet();
@@ -89,6 +89,7 @@ public final class Worker implements AutoCloseable {
         owners.askEarly();
         claims = new ClaimFetcher(
                 context, groupPath, maxMessages, settings.lease, settings.partition, owners, createGroup, listener);
+        sharing = new WorkSharing(claims::isSharing);
         idle = new IdleThreads(context, claims, gate::mayStart, listener::onIdle);
         threads = settings.threadFactory == null
                 ? new NamedThreads("keptlog-worker-" + settings.group, false)
@@ -192,7 +193,7 @@ public final class Worker implements AutoCloseable {
             }
             return backoff.nextMillis(e);
         } finally {
-            sharing.claimed(null);
+            sharing.claimed(false, null);
         }
     }
 
@@ -219,10 +220,10 @@ public final class Worker implements AutoCloseable {
                     () -> extensions.execute(() -> timeUp(shared)),
                     SharedClaim.HOLD_MAX.toNanos(),
                     TimeUnit.NANOSECONDS));
-            sharing.claimed(shared);
+            sharing.claimed(true, shared);
             return work(shared);
         }
-        sharing.claimed(null);
+        sharing.claimed(true, null);
         boolean allDone = false;
         try {
             allDone = deliver(claim, lease);
