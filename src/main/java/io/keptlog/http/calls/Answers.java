@@ -35,6 +35,8 @@ final class Answers {
     private static final int CLAIMED_MAX_BYTES = 8 << 20;
     /** A growing array is up to twice as long as its content, and is copied at the end. */
     private static final int HELD_PER_BYTE = 3;
+    /** Less than this is part of the price of a request. */
+    private static final int CHARGED_FROM_BYTES = 32 << 10;
     /** How often the wait for an answer begins anew. The calls' own deadlines end it. */
     private static final Duration WAIT_SLICE = Duration.ofMinutes(1);
 
@@ -51,6 +53,7 @@ final class Answers {
     private volatile boolean ownerWantsAnyPart;
     private volatile @Nullable IOException failure;
     private long claimedBytes;
+    private long unchargedBytes;
 
     /** @param takeBack runs if the part cannot be written */
     @SuppressWarnings("ArrayRecordComponent") // Parts are never compared.
@@ -71,9 +74,19 @@ final class Answers {
     }
 
     void add(Part part) {
+        charge(part.headerLines.length() + (part.takeBack == null ? part.body.length : 0));
         ready.add(part);
         if ((part.last && unfinished.decrementAndGet() == 0) || ownerWantsAnyPart) {
             LockSupport.unpark(owner);
+        }
+    }
+
+    /** An answer outlasts the memory of its call. Only that of a claim can be refused, and is {@link #reserve reserved}. */
+    private synchronized void charge(int bytes) {
+        unchargedBytes += bytes;
+        if (unchargedBytes >= CHARGED_FROM_BYTES) {
+            MessageBody.of(request).charge(unchargedBytes);
+            unchargedBytes = 0;
         }
     }
 

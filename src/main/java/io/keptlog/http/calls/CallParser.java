@@ -22,6 +22,9 @@ import java.util.Map;
 final class CallParser {
     static final int CALLS_MAX = 64;
     private static final int HEAD_MAX_BYTES = 8 << 10;
+    /** Of the headers, and of the parameters, as in a request of its own. */
+    private static final int FIELDS_MAX = 100;
+
     private static final int LENGTH_MAX_DIGITS = 9;
     private static final String OWN_HEADERS = "keptlog-";
     private static final List<String> HEADERS =
@@ -120,11 +123,18 @@ final class CallParser {
         if (headers.put(name, line.substring(colon + 1).strip()) != null) {
             throw malformed("has a header more than once");
         }
+        if (headers.size() > FIELDS_MAX) {
+            throw malformed("has more than " + FIELDS_MAX + " headers");
+        }
     }
 
     private Map<String, String[]> parameters(String query) {
         Map<String, String[]> parameters = new LinkedHashMap<>();
-        for (String pair : PARAMETERS.split(query)) {
+        List<String> pairs = PARAMETERS.splitToList(query);
+        if (pairs.size() > FIELDS_MAX) {
+            throw malformed("has more than " + FIELDS_MAX + " parameters");
+        }
+        for (String pair : pairs) {
             int equals = pair.indexOf('=');
             String name = decoded(equals < 0 ? pair : pair.substring(0, equals));
             String value = equals < 0 ? "" : decoded(pair.substring(equals + 1));

@@ -54,7 +54,7 @@ class CallsController {
     }
 
     @Operation(hidden = true)
-    @FastRoute(body = FastRoute.Body.SIGNED)
+    @FastRoute(body = FastRoute.Body.CALLS)
     @PostMapping(ApiPaths.CALLS)
     void makeCalls(HttpServletRequest request, HttpServletResponse response) throws IOException {
         Extras.refuseAll(request, NO_PARAMETERS);

@@ -59,7 +59,9 @@ final class AdmissionFilter extends HttpFilter {
             count(kind, request, direct, chain);
             return;
         }
-        try (var paced = new PacedResponse(direct, longReplies, System::nanoTime)) {
+        // Otherwise each answer of a shared request could wait for a second behind slow reads.
+        Semaphore turns = kind == Body.CALLS ? new Semaphore(1) : longReplies;
+        try (var paced = new PacedResponse(direct, turns, System::nanoTime)) {
             count(kind, request, paced, chain);
         }
     }
@@ -119,7 +121,7 @@ final class AdmissionFilter extends HttpFilter {
         boolean produce = kind == Body.MESSAGES || kind == Body.EVENTS;
         boolean messages = caller != null && produce;
         ContentCoding coding = hasBody(request) ? coding(request, response, messages) : null;
-        if (caller != null && (kind == Body.EVENTS || kind == Body.SIGNED)) {
+        if (caller != null && (kind == Body.EVENTS || kind == Body.SIGNED || kind == Body.CALLS)) {
             // The handler admits the body, because the query or the action decides how it is read.
             var body = new MessageBody(request, coding, settings, budget, caller);
             return new Admitted(body, body);

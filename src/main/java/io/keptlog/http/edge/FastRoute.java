@@ -25,6 +25,8 @@ public @interface FastRoute {
         /** The handler admits the body, because the query decides how it is read. */
         EVENTS,
         /** The handler reads the body with {@link MessageBody#readSigned}. It must not be compressed, and the reply may be long. */
-        SIGNED
+        SIGNED,
+        /** The same, for a reply whose parts are built elsewhere, so that it needs no turn among the long ones. */
+        CALLS
     }
 }

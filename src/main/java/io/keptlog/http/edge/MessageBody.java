@@ -213,6 +213,12 @@ public final class MessageBody extends HttpServletRequestWrapper implements Clos
         }
     }
 
+    /** As {@link #reserve}, for bytes that are taken already. It never refuses. Call it after the body was admitted. */
+    public void charge(long bytes) {
+        moreBytes += bytes;
+        Objects.requireNonNull(share, "the body was not admitted").charge(bytes);
+    }
+
     /** Never more than an idle server would grant, because then a retry could not help. */
     private long wantedBytes() {
         long wanted = arraysBytes + moreBytes + (coding == null ? 0 : coding.memoryAfter(decodedBytes));

@@ -180,6 +180,12 @@ public final class RequestBudget {
             }
         }
 
+        /** Counts bytes that can no longer be refused. Beyond the limit, the user's next requests are refused instead. */
+        void charge(long more) {
+            add(userId, inbox, more, 0);
+            bytes += more;
+        }
+
         @Override
         public void close() {
             add(userId, inbox, -bytes, -writes);
@@ -247,6 +253,10 @@ public final class RequestBudget {
             long now = held.bytes() + bytes;
             return now == 0 ? null : new Held(now, held.writes() + writes);
         });
+    }
+
+    synchronized long heldBytes() {
+        return heldBytes;
     }
 
     /** Users who have taken something. */

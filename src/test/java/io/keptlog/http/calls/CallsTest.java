@@ -171,6 +171,13 @@ class CallsTest {
         root.send("POST", "/calls", "").refused(400);
         root.send("POST", "/calls", call(group + "/claims?ack=" + "a".repeat(9_000), ""))
                 .refused(400);
+
+        String[] headers = IntStream.rangeClosed(0, 100)
+                .mapToObj(i -> "Keptlog-Header-" + i + ": a")
+                .toArray(String[]::new);
+        root.send("POST", "/calls", call(topic + "/events", "a", headers)).refused(400);
+        root.send("POST", "/calls", call(topic + "/events?" + "a&".repeat(101), "a"))
+                .refused(400);
     }
 
     @Test
