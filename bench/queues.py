@@ -51,7 +51,11 @@ def client_class_path(package: pathlib.Path) -> str:
 def http_requests(port: int) -> float:
     login = {"Authorization": "Basic " + base64.b64encode(b"root:root-pass-1").decode()}
     with urllib.request.urlopen(urllib.request.Request(f"http://127.0.0.1:{port}/actuator/prometheus", headers=login), timeout=60) as reply:
-        return sum(map(float, re.findall(r"^http_server_requests_seconds_count.* (\S+)$", reply.read().decode(), re.MULTILINE)))
+        metrics = reply.read().decode()
+    # Each call in a shared request counts as a request too.
+    counted, shared = (sum(map(float, re.findall(rf"^{name}\b.* (\S+)$", metrics, re.MULTILINE)))
+                       for name in ("http_server_requests_seconds_count", "keptlog_shared_calls_total"))
+    return counted - shared
 
 
 class Load:
