@@ -117,6 +117,11 @@ final class JobFetcher {
         return pick;
     }
 
+    /** Ends those of these jobs as lost that wait for a worker, and whose messages are gone. */
+    void loseIfGone(ClaimMachine machine, List<Job> jobs) {
+        payloads.goneWhileWaiting(jobs).forEach(gap -> logLoss(machine.intake.gone(gap), gap));
+    }
+
     /** Null unless damage keeps jobs of the group from running. */
     @Nullable
     String hindrance(ClaimMachine machine) {

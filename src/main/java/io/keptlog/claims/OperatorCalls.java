@@ -42,6 +42,7 @@ final class OperatorCalls {
     private final DeadLetterMover deadLetters;
     private final DeadLetterCopies copies;
     private final JobLimiter limiter;
+    private final RemovedMessages removed;
 
     OperatorCalls(
             GroupPartition partition,
@@ -58,6 +59,7 @@ final class OperatorCalls {
         this.deadLetters = deadLetters;
         this.copies = copies;
         this.limiter = limiter;
+        this.removed = new RemovedMessages(partition, executor, fetcher);
     }
 
     Progress inspect(Deadline deadline) {
@@ -240,6 +242,7 @@ final class OperatorCalls {
             more = executor.step(caller, deadline, machine -> readAhead(caller, machine, wanted))
                     .result();
         } while (more && !reading.passed());
+        removed.count(reading, deadline);
         copies.check(Deadline.inNanos(Math.min(READ_AHEAD_MAX_NANOS, deadline.remainingNanos() / 4)), deadline);
         return more;
     }

@@ -63,10 +63,7 @@ final class PayloadCheck {
         doubtful.sort(Comparator.comparingLong(job -> job.offset));
         List<Gap> gone;
         try {
-            // Messages behind the readable end of the log may still come back.
-            gone = gone(doubtful).stream()
-                    .filter(gap -> gap.fromOffset() < firstOffset || gap.reason() != Gap.Reason.RECOVERY)
-                    .toList();
+            gone = goneForGood(doubtful, firstOffset);
         } catch (KeptlogException e) {
             if (e.code() != ErrorCode.PARTITION_DAMAGED) {
                 throw e;
@@ -88,7 +85,7 @@ final class PayloadCheck {
                             .window
                             .all(JobCategory.ALL, 0)
                             .takeWhile(job -> job.offset < firstOffset)
-                            .filter(job -> job.copy == null && !job.phase.isRunning() && job.phase != Phase.DEAD)
+                            .filter(PayloadCheck::onlyWaits)
                             .limit(CHECKED_AFTER_LOSS)
                             .toList())
                     .forEach(lose);
@@ -99,6 +96,24 @@ final class PayloadCheck {
             }
         }
         picked.forEach(lose);
+    }
+
+    private static boolean onlyWaits(Job job) {
+        return job.copy == null && !job.phase.isRunning() && job.phase != Phase.DEAD;
+    }
+
+    /** The ranges of those of these jobs that wait for a worker, and whose messages will not come back. */
+    List<Gap> goneWhileWaiting(List<Job> jobs) {
+        return goneForGood(
+                jobs.stream().filter(PayloadCheck::onlyWaits).toList(),
+                log.status().firstOffset());
+    }
+
+    /** Messages behind the readable end of the log may still come back. */
+    private List<Gap> goneForGood(List<Job> jobs, long firstOffset) {
+        return gone(jobs).stream()
+                .filter(gap -> gap.fromOffset() < firstOffset || gap.reason() != Gap.Reason.RECOVERY)
+                .toList();
     }
 
     /** The ranges of those of these jobs whose messages are nowhere. */

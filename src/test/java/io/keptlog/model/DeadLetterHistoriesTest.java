@@ -149,6 +149,25 @@ class DeadLetterHistoriesTest extends WrittenHistory {
     }
 
     @Test
+    void aQueueWithoutAWorkerCountsALetterThatARepairHasRemovedAsLost() {
+        Group queue = queue("t0");
+        Group source = queue("t1");
+        redrive(source, queue);
+        Message removed = send(source.topic);
+        send(source.topic);
+        failAll(source);
+        Workers.poll(queue, 10).retryIn(0);
+
+        damage(queue.topic.identify(removed.payload), false);
+
+        assertThat(count(queue, "lost")).isOne();
+        assertThat(count(queue, "lag_messages")).isOne();
+        decide(source, "retry");
+        assertThat(work(source)).hasSize(2);
+        assertThat(count(queue, "lag_messages")).isZero();
+    }
+
+    @Test
     void aDeadLetterStaysInPlaceWhenTheUserWhoNamedItsTopicIsDeleted() {
         Topic failed = topic("t0");
         Group source = group(topic("t1"), "source", "max_deliveries", "1");

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.claims;
+
+import com.google.common.collect.Range;
+import com.google.common.collect.RangeSet;
+import io.keptlog.claims.StepExecutor.Caller;
+import io.keptlog.domain.Deadline;
+import io.keptlog.domain.KeptlogException;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Counts the messages of a queue that a repair has removed as lost. A receive would find that out too, but a dead letter
+ * queue has no worker: it would ask for a decision about them for ever, and each move task would fail. Thread-safe.
+ */
+final class RemovedMessages {
+    private static final Logger LOG = LoggerFactory.getLogger(RemovedMessages.class);
+    private static final int CHECKED_AT_ONCE_MAX = 500;
+    private static final long ALL_CHECKED = Long.MAX_VALUE;
+
+    private final GroupPartition partition;
+    private final StepExecutor executor;
+    private final JobFetcher fetcher;
+
+    /** Two calls may check the same jobs, which does no harm. */
+    private volatile long nextOffset;
+
+    RemovedMessages(GroupPartition partition, StepExecutor executor, JobFetcher fetcher) {
+        this.partition = partition;
+        this.executor = executor;
+        this.fetcher = fetcher;
+    }
+
+    /** @param reading no further check begins after this, and the next call goes on */
+    void count(Deadline reading, Deadline deadline) {
+        if (nextOffset == ALL_CHECKED || partition.require().options().queue() == null) {
+            return;
+        }
+        long end = executor.step(
+                        Caller.READ_ONLY, deadline, machine -> machine.state().replayedEnd())
+                .result();
+        try {
+            if (nextOffset < end) {
+                RangeSet<Long> reported =
+                        fetcher.actions().reportedOffsets(partition.log().spec());
+                for (Range<Long> range : reported.asRanges()) {
+                    if (!check(range.lowerEndpoint(), Math.min(end, range.upperEndpoint()), reading, deadline)) {
+                        return;
+                    }
+                }
+            }
+            nextOffset = ALL_CHECKED;
+        } catch (KeptlogException e) {
+            LOG.debug("Messages that a repair may have removed still count as open: {}: {}", partition, e.reason());
+        }
+    }
+
+    /** False if the time has run out. */
+    private boolean check(long fromOffset, long toOffset, Deadline reading, Deadline deadline) {
+        for (long next = Math.max(nextOffset, fromOffset); next < toOffset; ) {
+            if (reading.passed()) {
+                return false;
+            }
+            long from = next;
+            next = executor.step(Caller.SERVER, deadline, machine -> checkSome(machine, from, toOffset))
+                    .result();
+            nextOffset = next;
+            executor.letOthersIn();
+        }
+        return true;
+    }
+
+    /** Returns where to go on. */
+    private long checkSome(ClaimMachine machine, long fromOffset, long toOffset) {
+        List<Job> jobs = machine.state()
+                .window
+                .all(JobCategory.ALL, fromOffset)
+                .takeWhile(job -> job.offset < toOffset)
+                .limit(CHECKED_AT_ONCE_MAX)
+                .toList();
+        fetcher.loseIfGone(machine, jobs);
+        return jobs.size() < CHECKED_AT_ONCE_MAX ? toOffset : jobs.getLast().offset + 1;
+    }
+}
