@@ -2,14 +2,17 @@
 package io.keptlog.claims;
 
 import com.google.common.collect.ImmutableMap;
+import com.google.common.collect.ImmutableRangeSet;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Maps;
 import com.google.common.collect.Range;
+import com.google.common.collect.RangeSet;
 import io.keptlog.claims.StepExecutor.Caller;
 import io.keptlog.claims.StepExecutor.Step;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.FinishedOffsets;
@@ -216,13 +219,7 @@ final class DeadLetterCopies {
     private void follow(DeadLetterCopy.Partition place, long oldest, int depth, Deadline deadline) {
         switch (ownerOf(place)) {
             case LetterOwner.Queue queue -> followQueue(place, queue, oldest, depth, deadline);
-            case LetterOwner.Deleted deleted ->
-                forEachBatch(
-                        place,
-                        ALL,
-                        deadline,
-                        letters -> executor.run(
-                                Caller.SERVER, deadline, machine -> machine.decisions.discardedInQueue(letters)));
+            case LetterOwner.Deleted deleted -> followDeletion(place, deadline);
             case LetterOwner.Source source -> {
                 // So that no queue gets them by being named later.
                 if (!Objects.equals(place.owner(), DeadLetterCopy.SOURCE)) {
@@ -230,6 +227,29 @@ final class DeadLetterCopies {
                 }
             }
         }
+    }
+
+    /** If the queue was deleted before {@link #takeBackRemoved} could look, a repair may have removed letters first. */
+    private void followDeletion(DeadLetterCopy.Partition place, Deadline deadline) {
+        RangeSet<Long> reported = compared.contains(place) ? ImmutableRangeSet.of() : reportedOffsets(place);
+        forEachBatch(
+                place,
+                ALL,
+                deadline,
+                letters -> executor.run(Caller.SERVER, deadline, machine -> {
+                    long replayedEnd = machine.state().replayedEnd();
+                    machine.decisions.takeBack(Maps.filterEntries(
+                            letters,
+                            letter -> letter.getKey() < replayedEnd
+                                    && reported.contains(letter.getValue().offset())));
+                    // This passes those that have another owner now.
+                    machine.decisions.discardedInQueue(letters);
+                }));
+    }
+
+    private RangeSet<Long> reportedOffsets(DeadLetterCopy.Partition place) {
+        var ref = new PartitionRef(partition.ref().streamId(), place.topicId(), place.partitionId());
+        return environment.actions().get().reportedOffsets(ref, place.incarnation());
     }
 
     private void followQueue(
@@ -244,7 +264,7 @@ final class DeadLetterCopies {
         for (FinishedOffsets page = first; page != null; ) {
             var finished = new OffsetRanges(page.bounds());
             boolean hasLost = Boolean.TRUE.equals(page.hasLost());
-            forEachBatch(place, finished, deadline, letters -> settle(queue, letters, hasLost, deadline));
+            forEachBatch(place, finished, deadline, letters -> settle(place, queue, letters, hasLost, deadline));
             page = page.more() ? call(queue, new ClaimCall.ListFinished(finished.end(), null, 0), deadline) : null;
         }
         seen.put(place, new Seen(first.version(), movesBefore));
@@ -252,12 +272,16 @@ final class DeadLetterCopies {
 
     /** @param hasLost if so, a copy that cannot be read any more may be one that the queue has lost */
     private void settle(
-            LetterOwner.Queue queue, Map<Long, DeadLetterCopy> finished, boolean hasLost, Deadline deadline) {
+            DeadLetterCopy.Partition place,
+            LetterOwner.Queue queue,
+            Map<Long, DeadLetterCopy> finished,
+            boolean hasLost,
+            Deadline deadline) {
         Map<Long, CopyState> states = statesOf(queue, finished);
         // A queue counts no loss if a repair cuts what it has not read, and then finishes the next message there.
         LongPredicate mayBeLost = hasLost || !states.containsValue(CopyState.EXPIRED)
                 ? offset -> hasLost
-                : environment.actions().get().reportedOffsets(queue.partition())::contains;
+                : reportedOffsets(place)::contains;
         Map<Long, DeadLetterCopy> ended = Maps.filterEntries(finished, letter -> {
             CopyState state = states.get(letter.getKey());
             return state == CopyState.PRESENT
@@ -282,8 +306,7 @@ final class DeadLetterCopies {
                 || !(ownerOf(place) instanceof LetterOwner.Queue queue)) {
             return;
         }
-        for (Range<Long> reported :
-                environment.actions().get().reportedOffsets(queue.partition()).asRanges()) {
+        for (Range<Long> reported : reportedOffsets(place).asRanges()) {
             var copies = OffsetRanges.range(reported.lowerEndpoint(), reported.upperEndpoint());
             forEachBatch(place, copies, deadline, letters -> {
                 Map<Long, CopyState> states = statesOf(queue, letters);

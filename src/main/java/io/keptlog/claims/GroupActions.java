@@ -3,6 +3,7 @@ package io.keptlog.claims;
 
 import com.google.common.collect.RangeSet;
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
@@ -35,7 +36,7 @@ public interface GroupActions {
     List<StartOffset.Loss> losses(CarryLog carry);
 
     /** The offsets of this partition that recovery reports name, which other messages may have had since. */
-    RangeSet<Long> reportedOffsets(PartitionSpec partition);
+    RangeSet<Long> reportedOffsets(PartitionRef partition, long incarnation);
 
     /** Waits for a deletion in the partition that has begun. It may be called inside a step. */
     void awaitDeletion(PartitionSpec partition);

@@ -42,8 +42,8 @@ final class RemovedMessages {
                 .result();
         try {
             if (nextOffset < end) {
-                RangeSet<Long> reported =
-                        fetcher.actions().reportedOffsets(partition.log().spec());
+                RangeSet<Long> reported = fetcher.actions()
+                        .reportedOffsets(partition.ref(), partition.log().spec().incarnation());
                 for (Range<Long> range : reported.asRanges()) {
                     if (!check(range.lowerEndpoint(), Math.min(end, range.upperEndpoint()), reading, deadline)) {
                         return;

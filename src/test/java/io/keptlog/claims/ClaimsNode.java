@@ -10,6 +10,7 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.TopicEntry;
@@ -338,7 +339,7 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
     }
 
     @Override
-    public RangeSet<Long> reportedOffsets(PartitionSpec partition) {
+    public RangeSet<Long> reportedOffsets(PartitionRef partition, long incarnation) {
         return ImmutableRangeSet.of();
     }
 

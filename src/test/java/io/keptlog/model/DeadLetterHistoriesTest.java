@@ -149,6 +149,22 @@ class DeadLetterHistoriesTest extends WrittenHistory {
     }
 
     @Test
+    void aCutLetterOutlivesItsQueueAlthoughNobodyHasCountedItsSource() {
+        Group queue = queue("t0");
+        Group source = queue("t1");
+        redrive(source, queue);
+        send(source.topic);
+        Message cut = send(source.topic);
+        failAll(source);
+
+        damage(queue.topic.identify(cut.payload), true);
+        Topics.delete(queue.topic);
+
+        decide(source, "retry");
+        assertThat(work(source)).containsExactly(cut);
+    }
+
+    @Test
     void aQueueWithoutAWorkerCountsALetterThatARepairHasRemovedAsLost() {
         Group queue = queue("t0");
         Group source = queue("t1");

@@ -11,6 +11,7 @@ import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.TopicEntry;
@@ -73,10 +74,9 @@ public final class GroupServices implements GroupActions {
     }
 
     @Override
-    public RangeSet<Long> reportedOffsets(PartitionSpec partition) {
+    public RangeSet<Long> reportedOffsets(PartitionRef partition, long incarnation) {
         return TreeRangeSet.create(reports.list().stream()
-                .filter(report ->
-                        partition.ref().equals(report.partition()) && report.incarnation() == partition.incarnation())
+                .filter(report -> partition.equals(report.partition()) && report.incarnation() == incarnation)
                 .filter(report -> report.fromOffset() < report.toOffset())
                 .map(report -> Range.closedOpen(report.fromOffset(), report.toOffset()))
                 .toList());
