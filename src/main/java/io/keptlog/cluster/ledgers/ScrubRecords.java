@@ -29,6 +29,8 @@ public final class ScrubRecords {
     /**
      * A pass over a partition, which goes on at an entry of a ledger.
      *
+     * @param beganMillis goes back to the last complete pass once it has missed a copy, so that it proves nothing new,
+     *     whoever finishes it
      * @param lastLedger the newest when it began, so that it ends however fast the partition grows
      */
     public record Pass(long beganMillis, long ledgerId, long entryId, long lastLedger) {}

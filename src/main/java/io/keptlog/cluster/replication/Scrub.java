@@ -29,10 +29,8 @@ final class Scrub {
     private final Consumer<Progress> save;
     private volatile Progress progress;
     private boolean wanted = true;
-    /** Whether the present pass has missed copies, because their bookie was away. */
-    private boolean partial;
-    /** When the last such pass began. It proves nothing, but repeating it at once would not help. */
-    private long partialMillis;
+    /** When this owner last began a pass. If that has missed copies, repeating it at once would not help. */
+    private long begunMillis;
 
     private Deadline nextSave = Deadline.inMillis(0);
     private Deadline pause = Deadline.inMillis(0);
@@ -64,7 +62,7 @@ final class Scrub {
 
     /** A time in the future comes from a clock that was wrong. */
     private boolean isOld() {
-        long ageMillis = clock.millis() - (partialMillis == 0 ? progress.checkedMillis() : partialMillis);
+        long ageMillis = clock.millis() - begunMillis;
         return ageMillis >= every.toMillis() || -ageMillis > TimeUnit.SECONDS.toMillis(Limits.CLOCKS_APART_MAX_SECONDS);
     }
 
@@ -78,7 +76,8 @@ final class Scrub {
         Pass pass = progress.pass();
         if (pass == null) {
             wanted = false;
-            pass = new Pass(clock.millis(), 0, 0, ledgers.isEmpty() ? -1 : ledgers.last());
+            begunMillis = clock.millis();
+            pass = new Pass(begunMillis, 0, 0, ledgers.isEmpty() ? -1 : ledgers.last());
             progress = new Progress(progress.checkedMillis(), pass);
         }
         // A partition that fails must not keep the others from their turn.
@@ -86,18 +85,17 @@ final class Scrub {
         do {
             Long ledgerId = ledgers.ceiling(pass.ledgerId());
             if (ledgerId == null || ledgerId > pass.lastLedger()) {
-                progress = new Progress(partial ? progress.checkedMillis() : pass.beganMillis(), null);
-                partialMillis = partial ? pass.beganMillis() : 0;
-                partial = false;
+                progress = new Progress(pass.beganMillis(), null);
                 break;
             }
             DepthReport report = read.apply(new EntryPlace(ledgerId, ledgerId == pass.ledgerId() ? pass.entryId() : 0));
             if (report == null) {
                 return;
             }
-            partial |= report.ranges().stream().anyMatch(range -> range.unreachable() > 0);
+            boolean missed = report.ranges().stream().anyMatch(range -> range.unreachable() > 0);
+            long beganMillis = missed ? progress.checkedMillis() : pass.beganMillis();
             EntryPlace next = report.next() == null ? new EntryPlace(ledgerId + 1, 0) : report.next();
-            pass = new Pass(pass.beganMillis(), next.ledgerId(), next.entryId(), pass.lastLedger());
+            pass = new Pass(beganMillis, next.ledgerId(), next.entryId(), pass.lastLedger());
             progress = new Progress(progress.checkedMillis(), pass);
         } while (!turn.passed());
         if (!ledgers.isEmpty() && (progress.pass() == null || nextSave.passed())) {

@@ -36,6 +36,23 @@ class ScrubTest {
         return new DepthReport(5, List.of(), from.entryId() == 0 ? new EntryPlace(from.ledgerId(), 5) : null);
     }
 
+    private static DepthReport readWithoutThird(EntryPlace from) {
+        var range = new DepthRange(
+                0,
+                5,
+                from.ledgerId(),
+                0,
+                4,
+                QuorumPolicy.THREE_COPIES,
+                false,
+                2,
+                0,
+                1,
+                0,
+                Map.of("third", CopyState.UNREACHABLE));
+        return new DepthReport(5, List.of(range), null);
+    }
+
     private void finishPass(Scrub scrub) {
         assertThat(scrub.isDue()).isTrue();
         scrub.run(ledgers, this::read, Deadline.in(Duration.ofMinutes(1)));
@@ -88,15 +105,29 @@ class ScrubTest {
 
     @Test
     void aPassWithoutOneOfTheBookiesDoesNotCountAndIsRepeatedWhenItIsBack() {
-        var withoutThird = new DepthRange(
-                0, 5, 3, 0, 4, QuorumPolicy.THREE_COPIES, false, 2, 0, 1, 0, Map.of("third", CopyState.UNREACHABLE));
         Scrub scrub = owner();
-        scrub.run(ledgers, from -> new DepthReport(5, List.of(withoutThird), null), Deadline.in(Duration.ofMinutes(1)));
+        scrub.run(ledgers, ScrubTest::readWithoutThird, Deadline.in(Duration.ofMinutes(1)));
         assertThat(scrub.checkedMillis()).isZero();
         assertThat(scrub.isDue()).isFalse();
 
         scrub.bookieStarted();
         finishPass(scrub);
         assertThat(scrub.checkedMillis()).isEqualTo(now.toEpochMilli());
+    }
+
+    @Test
+    void suchAPassDoesNotCountEitherIfAnotherOwnerFinishesIt() {
+        finishPass(owner());
+        long complete = now.toEpochMilli();
+        now = now.plus(EVERY);
+        owner().run(ledgers, ScrubTest::readWithoutThird, Deadline.inMillis(0));
+
+        Scrub next = owner();
+        read.clear();
+        finishPass(next);
+        assertThat(read).containsExactly("8:0", "8:5");
+        assertThat(next.checkedMillis()).isEqualTo(complete);
+        finishPass(next);
+        assertThat(next.checkedMillis()).isEqualTo(now.toEpochMilli());
     }
 }
