@@ -58,6 +58,8 @@ final class LedgerAudit {
     private double copiesPerBookie;
     /** Whether a check has ended since it has last started over. */
     private boolean current;
+    /** Whether the last check was allowed to repair. */
+    private boolean repairTried;
 
     /** @param listed whether its checks use {@link ListedCopies}, which is as quick as reading the ends */
     LedgerAudit(LongSupplier nanoClock, boolean listed) {
@@ -117,6 +119,15 @@ final class LedgerAudit {
                                 + range.corrupt()
                                 + (range.lacking().keySet().stream().anyMatch(gone) ? range.unreachable() : 0)))
                 .sum();
+    }
+
+    /** Whether one of these bookies lacks copies that no repair has tried to write yet. */
+    boolean awaitsRepairOn(Set<String> writable) {
+        return !repairTried
+                && missing.stream()
+                        .filter(range -> range.present() > 0)
+                        .flatMap(range -> range.lacking().entrySet().stream())
+                        .anyMatch(copy -> copy.getValue() != CopyState.UNREACHABLE && writable.contains(copy.getKey()));
     }
 
     /** Call this before {@link #due}. */
@@ -259,6 +270,7 @@ final class LedgerAudit {
 
     private void finish(LedgerReplication ledger, Scan done) {
         boolean onlyListed = listed && onlyLooks();
+        repairTried = !onlyListed && !ledger.open();
         scan = null;
         checked = true;
         current = true;

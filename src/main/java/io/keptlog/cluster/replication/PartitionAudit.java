@@ -84,6 +84,7 @@ final class PartitionAudit {
     private volatile @Nullable Verdict verdict;
     private volatile Map<Set<String>, Long> bytesByEnsemble = Map.of();
     private volatile long lackingBytes;
+    private volatile boolean awaitsRepair;
 
     PartitionAudit(Context context, PartitionSpec spec) {
         this.context = context;
@@ -112,6 +113,11 @@ final class PartitionAudit {
     /** An estimate of what the repair still has to copy. */
     long lackingBytes() {
         return lackingBytes;
+    }
+
+    /** Whether copies will be restored, but not yet: their ledger is still open, or has only been looked at. */
+    boolean awaitsRepair() {
+        return awaitsRepair;
     }
 
     /** See {@link Scrub#checkedMillis}. */
@@ -163,6 +169,8 @@ final class PartitionAudit {
         }
         report(guaranteed, complete);
         countBytes(log == null ? Map.of() : log.ledgerBytes(), entries);
+        Set<String> writable = client.bookies().writable(lookUpDeadline());
+        awaitsRepair = guaranteed && ledgers.values().stream().anyMatch(ledger -> ledger.awaitsRepairOn(writable));
         hadTurn = true;
     }
 

@@ -232,10 +232,13 @@ public final class ReplicaAuditor implements AutoCloseable {
                 .orElse(Long.MAX_VALUE);
     }
 
-    /** Null unless copies are being restored. */
+    /** Null unless copies are being restored, or are about to be. Until the first is written, the audit's rate counts. */
     @Nullable
     Healing healing() {
         long perSecond = pace.copiedPerSecond();
+        if (perSecond == 0 && known.values().stream().anyMatch(PartitionAudit::awaitsRepair)) {
+            perSecond = context.settings().bytesPerSecond();
+        }
         long bytes =
                 known.values().stream().mapToLong(PartitionAudit::lackingBytes).sum();
         return perSecond == 0 || bytes == 0 ? null : new Healing(bytes, Math.ceilDiv(bytes, perSecond));

@@ -197,6 +197,7 @@ class HealingTest {
             eventually().untilAsserted(() -> assertThat(auditor.result(spec).failures())
                     .anyMatch(failure -> failure.contains("too close to its reserve")));
             assertThat(auditor.result(spec).written()).isZero();
+            eventually().until(() -> auditor.healing() == null);
             assertThat(auditor.result(spec).counts().belowAckQuorum()).isEqualTo(10);
 
             freeBytes = DISK_BYTES / 2;
@@ -204,6 +205,29 @@ class HealingTest {
             eventually().until(() -> auditor.result(spec).ranges().isEmpty() && verdict(auditor) == SecondCopy.PRESENT);
             assertThat(auditor.result(spec).written()).isEqualTo(40);
             assertThat(auditor.result(spec).counts().messages()).isEqualTo(30);
+        }
+    }
+
+    @Test
+    void healingShowsBeforeTheFirstCopyIsWritten() throws Exception {
+        start(3);
+        try (LedgerLog log = broker.create(spec, THREE);
+                ReplicaAuditor auditor = auditor(log, null)) {
+            append(log, 0, 10);
+            long ledgerId = log.openLedger();
+            awaitGoodCopy(0, ledgerId, 9);
+            cluster.replaceDisk(0);
+            broker.awaitWritableBookies(3);
+            auditor.start();
+
+            eventually()
+                    .until(() -> verdict(auditor) == SecondCopy.PRESENT
+                            && auditor.result(spec).counts().messages() == 10);
+            assertThat(auditor.healing() != null || auditor.result(spec).written() == 10)
+                    .as("the repair is shown, or done")
+                    .isTrue();
+            eventually().until(() -> auditor.healing() == null);
+            assertThat(auditor.result(spec).written()).isEqualTo(10);
         }
     }
 
