@@ -15,6 +15,8 @@ final class AuditPace {
     private static final long SECOND_NANOS = TimeUnit.SECONDS.toNanos(1);
     /** Longer than a repair searches between two writes. */
     private static final long HEALING_NANOS = 6 * SECOND_NANOS;
+    /** A repair begins with small copies and much searching, which say little about its speed. */
+    private static final long WARM_UP_NANOS = 30 * SECOND_NANOS;
 
     private static final int REST_PER_WORK = 2;
 
@@ -45,7 +47,7 @@ final class AuditPace {
         return healingUntilNanos - nanoClock.getAsLong() > 0;
     }
 
-    /** The mean since the present repairs began; 0 if there are none. */
+    /** The mean since the present repairs began, and at first at least the rate; 0 if there are none. */
     long copiedPerSecond() {
         return isHealing() ? copiedPerSecond : 0;
     }
@@ -65,8 +67,9 @@ final class AuditPace {
         long now = nanoClock.getAsLong();
         copied = true;
         copiedBytes += bytes;
-        copiedPerSecond =
-                (long) (copiedBytes * (double) SECOND_NANOS / Math.max(SECOND_NANOS, now - healingSinceNanos));
+        long tookNanos = Math.max(SECOND_NANOS, now - healingSinceNanos);
+        long mean = (long) (copiedBytes * (double) SECOND_NANOS / tookNanos);
+        copiedPerSecond = tookNanos < WARM_UP_NANOS ? Math.max(bytesPerSecond, mean) : mean;
         healingUntilNanos = now + HEALING_NANOS;
         read(bytes);
     }

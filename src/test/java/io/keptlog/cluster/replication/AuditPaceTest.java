@@ -31,6 +31,16 @@ class AuditPaceTest {
     }
 
     @Test
+    void aSmallFirstCopyDoesNotMakeTheRepairLookSlow() {
+        pace.copied(100);
+        assertThat(pace.copiedPerSecond()).isEqualTo(RATE);
+        for (int seconds = 0; seconds < 100; seconds++) {
+            restAfter(Duration.ofSeconds(1), () -> pace.copied(100));
+        }
+        assertThat(pace.copiedPerSecond()).as("unless it stays so").isEqualTo(101);
+    }
+
+    @Test
     void checksKeepToTheRateAndRepairsTakeWhatClientsLeave() {
         Duration work = Duration.ofMillis(100);
         assertThat(restAfter(Duration.ZERO, () -> pace.read(10 * RATE))).hasSeconds(10);
