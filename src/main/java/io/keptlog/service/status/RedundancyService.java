@@ -106,8 +106,13 @@ public final class RedundancyService {
             if (hasNodes()) {
                 reasons.addAll(risks.ofRoom(layout.nodeOfBookie()));
             }
+            // No broker speaks for a partition without an owner.
+            int audited = replies.replies().stream()
+                    .mapToInt(reply -> reply.present() + reply.missing())
+                    .sum();
             if (replies.complete()
-                    && risks.findings().size() == replies.replies().size()) {
+                    && risks.findings().size() == replies.replies().size()
+                    && audited >= partitions()) {
                 oldestCheck = risks.oldestCheck();
             }
         } catch (KeptlogException e) {
@@ -229,15 +234,19 @@ public final class RedundancyService {
         return reasons;
     }
 
+    private int partitions() {
+        return catalog.state().streams().values().stream()
+                .flatMap(stream -> stream.topics().values().stream())
+                .mapToInt(topic -> topic.storedSpecs().size())
+                .sum();
+    }
+
     private List<String> ofCopies(List<BrokerCopies> replies, List<BookieView> bookies) {
         Set<String> live = bookies.stream()
                 .filter(bookie -> state(bookie) != RoleState.DOWN)
                 .map(BookieView::id)
                 .collect(Collectors.toSet());
-        int partitions = catalog.state().streams().values().stream()
-                .flatMap(stream -> stream.topics().values().stream())
-                .mapToInt(topic -> topic.storedSpecs().size())
-                .sum();
+        int partitions = partitions();
         int present = replies.stream()
                 .filter(reply -> reply.bookies().equals(live))
                 .mapToInt(BrokerCopies::present)

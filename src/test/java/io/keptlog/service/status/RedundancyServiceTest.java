@@ -12,6 +12,7 @@ import io.keptlog.domain.ClusterView.BookieView.BookieSignals.Status;
 import io.keptlog.domain.ClusterView.BookieView.JournalSync;
 import io.keptlog.domain.ClusterView.BrokerCopies;
 import io.keptlog.domain.ClusterView.BrokerView;
+import io.keptlog.domain.ClusterView.CopyFindings;
 import io.keptlog.domain.ClusterView.ZooKeeperView;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
@@ -111,6 +112,15 @@ class RedundancyServiceTest {
         zooKeepers.set(2, new ZooKeeperView("three", null));
         assertThat(service.check().nodes())
                 .endsWith(new NodeRoles("three", RoleState.DOWN, RoleState.DOWN, RoleState.DOWN));
+    }
+
+    @Test
+    void theOldestCheckIsUnknownWhileAPartitionHasNoOwner() {
+        var findings = new CopyFindings(List.of(), 0L, List.of(), Map.of(), null);
+        replies.replaceAll(reply -> new BrokerCopies(reply.broker(), reply.bookies(), 0, 0, List.of(), findings));
+        assertThat(service.check().oldestCheck()).isNull();
+        replies.set(0, new BrokerCopies("one", Set.copyOf(NODES), 1, 0, List.of(), findings));
+        assertThat(service.check().oldestCheck()).isZero();
     }
 
     @Test
