@@ -143,4 +143,16 @@ class StuckJobsHistoriesTest extends WrittenHistory {
         assertThat(model.api.get("/attention").at("/findings/0/reason").asString(""))
                 .isEqualTo("no_worker");
     }
+
+    @Test
+    void aScheduledJobThatWasRunEarlyDoesNotHideThatJobsWait() {
+        Group group = group(topic("t0"), "g");
+        send(group.topic, "a", 172_800);
+        Decisions.byState(group, "retry", "scheduled");
+        send(group.topic, "b", 0);
+
+        assertThat(show(group).path("attention")).isEmpty();
+        idle("2m");
+        assertThat(show(group).at("/attention/0/reason").asString("")).isEqualTo("no_worker");
+    }
 }

@@ -41,7 +41,7 @@ import org.jspecify.annotations.Nullable;
 /** Measures how far consumers and groups are behind in one partition. What cannot be measured is reported as that, and never thrown. Thread-safe. */
 public final class PartitionLags {
     private static final int TIMES_REMEMBERED_MAX = 20_000;
-    private static final int LOGS_AHEAD_MAX = 2_000;
+    private static final int LOGS_AHEAD_MAX = 10_000;
 
     private final Catalog catalog;
     private final OpenLogs openLogs;
@@ -55,7 +55,7 @@ public final class PartitionLags {
             .executor(Runnable::run)
             .build();
 
-    /** Only for logs whose timestamps were ahead of the clock. */
+    /** Only for logs in which the times of a waiting message were ahead of the clock. */
     private final Cache<Log, Sightings> sightings = Caffeine.newBuilder()
             .maximumSize(LOGS_AHEAD_MAX)
             .executor(Runnable::run)
@@ -224,8 +224,8 @@ public final class PartitionLags {
                     next = GroupStart.first(group, log);
                 }
                 ageMillis = claims == null || group == null
-                        ? ageMillis(next, null)
-                        : ageMillis(Objects.requireNonNullElse(claims.oldestDue(), next), group.options());
+                        ? ageMillis(next, null, false)
+                        : ageMillis(Objects.requireNonNullElse(claims.oldestDue(), next), group.options(), true);
                 readyAgeMillis = group == null ? 0 : readyAgeMillis(claims, next, group.options());
                 atLimit = group != null && claims != null && waitsForLimit(group, claims);
             } catch (KeptlogException e) {
@@ -341,18 +341,22 @@ public final class PartitionLags {
 
         private long readyAgeMillis(@Nullable Progress claims, long next, GroupOptions options) {
             if (claims == null) {
-                return ageMillis(next, options);
+                return ageMillis(next, options, false);
             }
             Progress.Backlog backlog = claims.backlog();
             return backlog == null
                     ? 0
                     : Math.max(
-                            ageMillis(backlog.firstOffset(), options),
+                            ageMillis(backlog.firstOffset(), options, true),
                             clock.get().wallMillis() - backlog.dueMillis());
         }
 
-        /** @param claiming the options of a group that claims, for which a message ages from the time when it is due */
-        private long ageMillis(long offset, @Nullable GroupOptions claiming) {
+        /**
+         * @param claiming the options of a group that claims, for which a message ages from the time when it is due
+         * @param isDue whether the group counts it as due. It may do so before the message's own time, after a retry or
+         *     when the clock was set back
+         */
+        private long ageMillis(long offset, @Nullable GroupOptions claiming, boolean isDue) {
             Times known = timesOf(offset, claiming != null);
             if (known == null) {
                 return 0;
@@ -360,11 +364,15 @@ public final class PartitionLags {
             Now now = clock.get();
             long nowMillis = now.wallMillis();
             var key = new Log(log.spec().incarnation(), status.epoch());
+            boolean isEarly = isDue && known.deliverAtMillis > nowMillis;
             // Its date stays wrong when the clock has caught up with it.
-            Sightings seen = known.appendMillis <= nowMillis
+            Sightings seen = known.appendMillis <= nowMillis && !isEarly
                     ? sightings.getIfPresent(key)
                     : sightings.get(key, unused -> new Sightings());
             long seenMillis = seen == null ? 0 : seen.seenForMillis(offset, status.visibleEnd(), now.millis());
+            if (isEarly) {
+                return seenMillis;
+            }
             long appendMillis = Math.min(known.appendMillis, nowMillis - seenMillis);
 
             if (claiming != null && claiming.delayMillis() > 0 && known.appendMillis <= nowMillis) {

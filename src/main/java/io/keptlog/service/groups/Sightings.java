@@ -11,7 +11,7 @@ import java.util.TreeMap;
  * as all new ones are after a clock that was ahead has been corrected. Thread-safe.
  */
 final class Sightings {
-    private static final int KEPT_MAX = 64;
+    private static final int KEPT_MAX = 16;
 
     /** When the log had each end offset, on the monotonic clock, because the wall clock may be set again. */
     private final NavigableMap<Long, Long> millisByEnd = new TreeMap<>();
