@@ -197,7 +197,9 @@ final class Job {
     }
 
     boolean isOnlyACopyFrom(Group source) {
+        // Lost offsets bring back a message that was sent to the queue itself, beside the letter that it has become.
         return ownAppends == 0
+                && (!message.sentHere || open() <= 1)
                 && !message.origins.isEmpty()
                 && message.origins.stream().allMatch(origin -> origin.group == source);
     }

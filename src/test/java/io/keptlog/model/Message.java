@@ -44,6 +44,9 @@ final class Message {
     /** The server may have put it here, at a time that the model does not know. */
     boolean copy;
 
+    /** A client has sent it to this topic, whatever the server has copied here besides. */
+    boolean sentHere = true;
+
     /** The topic has had it at most so often for all its groups, and so often for a single one. */
     int appends = 1;
 

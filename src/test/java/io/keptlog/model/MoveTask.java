@@ -213,8 +213,13 @@ final class MoveTask {
                 .toList();
         for (Move move : undisturbed) {
             if (left.contains(move.letter)) {
+                // A worker of the queue itself may have taken it first, and failed it for good.
                 Rule.EVERY_JOB_RUNS.require(
-                        !Api.isDone(started) || !status.equals("COMPLETED"), "the task has left %s", move.letter);
+                        !Api.isDone(started)
+                                || !status.equals("COMPLETED")
+                                || queue.list("&state=dead").containsKey(move.letter),
+                        "the task has left %s",
+                        move.letter);
                 move.letter.owe(true);
             } else {
                 moved(move);

@@ -69,6 +69,7 @@ final class Topic {
         Message message = messages.computeIfAbsent(original.name, same -> {
             var first = new Message(this, same, original.payload, original.key, model.now());
             first.appends = 0;
+            first.sentHere = false;
             // The server syncs its own copies before it relies on them.
             first.synced = true;
             return first;
