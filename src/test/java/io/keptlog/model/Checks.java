@@ -132,11 +132,12 @@ final class Checks {
     private static boolean isReady(Job job) {
         Message message = job.message;
         long now = job.group.topic.model.now();
+        long delayMillis = Math.max(job.longestDelayMillis, message.queueDelayMillis);
         return job.isOwed()
                 && job.deliveries + job.unsent == 0
                 && !job.mayBeLost
                 && message.dueMillis < now
-                && (job.longestDelayMillis == 0 || message.latestMillis < now - job.longestDelayMillis);
+                && (delayMillis == 0 || message.latestMillis < now - delayMillis);
     }
 
     /** Ends every history: healthy workers and an operator who retries dead letters must get each job that is owed. */

@@ -208,8 +208,8 @@ final class Disturbances {
         boolean cut = id < FIRST_CARRY_LOG && output.text().contains("lost offsets are given to new messages");
         Set<String> left = Space.names(node.machine.segments(log).values());
         topic.messages()
-                .filter(message ->
-                        message.mayBeIn(id % FIRST_CARRY_LOG) && (message.copy || !left.contains(message.name)))
+                .filter(message -> message.mayBeIn(id % FIRST_CARRY_LOG)
+                        && (message.copy || message.addressedAppends > 0 || !left.contains(message.name)))
                 .forEach(message -> {
                     message.stored = false;
                     message.jobs().forEach(job -> {

@@ -33,6 +33,9 @@ final class Message {
     /** The delay of a queue can give it such a time too. */
     boolean mayHaveTime;
 
+    /** A send through SQS stores this delay of its queue with the message, so the topic's other groups wait too. */
+    long queueDelayMillis;
+
     int partition = UNKNOWN;
     long offset = UNKNOWN;
 

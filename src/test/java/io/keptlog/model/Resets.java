@@ -33,7 +33,8 @@ final class Resets {
         for (Job job : group.jobs().toList()) {
             Message message = job.message;
             boolean since = message.copy ? message.sentMillis > time : message.sentMillis >= time;
-            boolean before = !message.copy && message.latestMillis <= time;
+            // The message by which a move task has replaced a job is newer than the job.
+            boolean before = !message.copy && message.addressedAppends == 0 && message.latestMillis <= time;
             if (!before) {
                 // A job that runs again leaves its dead letter queue.
                 Job letter = job.copies.letter();

@@ -211,8 +211,11 @@ final class Sends {
                 key,
                 model.now());
         message.dueMillis = delaySeconds == 0 ? 0 : model.now() + 1_000L * delaySeconds;
-        message.mayHaveTime =
-                delaySeconds > 0 || topic.groups.stream().anyMatch(group -> group.millis(Group.DELAY_SECONDS) > 0);
+        message.queueDelayMillis = topic.groups.stream()
+                .mapToLong(group -> group.millis(Group.DELAY_SECONDS))
+                .max()
+                .orElse(0);
+        message.mayHaveTime = delaySeconds > 0 || message.queueDelayMillis > 0;
         message.partition = topic.partitions == 1 ? 0 : Message.UNKNOWN;
         return message;
     }
