@@ -7,6 +7,9 @@ import io.keptlog.claims.StepExecutor.Caller;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.KeptlogException;
 import java.util.List;
+import java.util.NavigableSet;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentSkipListSet;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,6 +29,9 @@ final class RemovedMessages {
     /** Two calls may check the same jobs, which does no harm. */
     private volatile long nextOffset;
 
+    /** The jobs that were running when their turn came. Their workers may still finish them, so their check waits. */
+    private final NavigableSet<Long> leased = new ConcurrentSkipListSet<>();
+
     RemovedMessages(GroupPartition partition, StepExecutor executor, JobFetcher fetcher) {
         this.partition = partition;
         this.executor = executor;
@@ -34,7 +40,8 @@ final class RemovedMessages {
 
     /** @param reading no further check begins after this, and the next call goes on */
     void count(Deadline reading, Deadline deadline) {
-        if (nextOffset == ALL_CHECKED || partition.require().options().queue() == null) {
+        if ((nextOffset == ALL_CHECKED && leased.isEmpty())
+                || partition.require().options().queue() == null) {
             return;
         }
         long end = executor.step(
@@ -51,6 +58,13 @@ final class RemovedMessages {
                 }
             }
             nextOffset = ALL_CHECKED;
+            for (boolean more = true; more && !leased.isEmpty() && !reading.passed(); ) {
+                List<Long> checked = executor.step(Caller.SERVER, deadline, this::checkLeased)
+                        .result();
+                checked.forEach(leased::remove);
+                more = checked.size() == CHECKED_AT_ONCE_MAX;
+                executor.letOthersIn();
+            }
         } catch (KeptlogException e) {
             LOG.debug("Messages that a repair may have removed still count as open: {}: {}", partition, e.reason());
         }
@@ -79,7 +93,24 @@ final class RemovedMessages {
                 .takeWhile(job -> job.offset < toOffset)
                 .limit(CHECKED_AT_ONCE_MAX)
                 .toList();
+        jobs.stream().filter(job -> job.phase.isRunning()).forEach(job -> leased.add(job.offset));
         fetcher.loseIfGone(machine, jobs);
         return jobs.size() < CHECKED_AT_ONCE_MAX ? toOffset : jobs.getLast().offset + 1;
+    }
+
+    /** Checks some of the jobs whose leases have ended, and returns the offsets that need no further look. */
+    private List<Long> checkLeased(ClaimMachine machine) {
+        Window window = machine.state().window;
+        List<Long> ended = leased.stream()
+                .filter(offset -> {
+                    Job job = window.get(offset);
+                    return job == null || !job.phase.isRunning();
+                })
+                .limit(CHECKED_AT_ONCE_MAX)
+                .toList();
+        fetcher.loseIfGone(
+                machine,
+                ended.stream().map(window::get).filter(Objects::nonNull).toList());
+        return ended;
     }
 }

@@ -184,6 +184,24 @@ class DeadLetterHistoriesTest extends WrittenHistory {
     }
 
     @Test
+    void aRemovedLetterThatWasInFlightDuringTheRepairCountsAsLostWhenItsLeaseEnds() {
+        Group queue = queue("t0");
+        Group source = queue("t1");
+        redrive(source, queue);
+        Message removed = send(source.topic);
+        send(source.topic);
+        failAll(source);
+        Workers.poll(queue, 10).extend(90);
+
+        damage(queue.topic.identify(removed.payload), false);
+        assertThat(count(queue, "claimed")).isEqualTo(2);
+        idle("2m");
+
+        assertThat(count(queue, "lost")).isOne();
+        assertThat(count(queue, "lag_messages")).isOne();
+    }
+
+    @Test
     void aDeadLetterStaysInPlaceWhenTheUserWhoNamedItsTopicIsDeleted() {
         Topic failed = topic("t0");
         Group source = group(topic("t1"), "source", "max_deliveries", "1");
