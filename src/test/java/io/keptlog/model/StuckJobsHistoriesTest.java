@@ -145,6 +145,20 @@ class StuckJobsHistoriesTest extends WrittenHistory {
     }
 
     @Test
+    void aJobThatWasRunBeforeTheDelayOfItsGroupCountsAsWaiting() {
+        Group group = group(topic("t0"), "g", "delay", "1h");
+        send(group.topic);
+        assertThat(show(group).path("attention")).isEmpty();
+        idle("2m");
+        assertThat(show(group).path("attention")).isEmpty();
+        Decisions.byState(group, "retry", "scheduled");
+
+        assertThat(show(group).path("attention")).isEmpty();
+        idle("2m");
+        assertThat(show(group).at("/attention/0/reason").asString("")).isEqualTo("no_worker");
+    }
+
+    @Test
     void aScheduledJobThatWasRunEarlyDoesNotHideThatJobsWait() {
         Group group = group(topic("t0"), "g");
         send(group.topic, "a", 172_800);

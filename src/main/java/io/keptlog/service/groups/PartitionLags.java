@@ -225,7 +225,10 @@ public final class PartitionLags {
                 }
                 ageMillis = claims == null || group == null
                         ? ageMillis(next, null, false)
-                        : ageMillis(Objects.requireNonNullElse(claims.oldestDue(), next), group.options(), true);
+                        : ageMillis(
+                                Objects.requireNonNullElse(claims.oldestDue(), next),
+                                group.options(),
+                                claims.lag() > 0);
                 readyAgeMillis = group == null ? 0 : readyAgeMillis(claims, next, group.options());
                 atLimit = group != null && claims != null && waitsForLimit(group, claims);
             } catch (KeptlogException e) {
@@ -364,7 +367,9 @@ public final class PartitionLags {
             Now now = clock.get();
             long nowMillis = now.wallMillis();
             var key = new Log(log.spec().incarnation(), status.epoch());
-            boolean isEarly = isDue && known.deliverAtMillis > nowMillis;
+            long delayMillis = claiming == null ? 0 : claiming.delayMillis();
+            boolean isInDelay = known.appendMillis <= nowMillis && nowMillis < known.appendMillis + delayMillis;
+            boolean isEarly = isDue && (known.deliverAtMillis > nowMillis || isInDelay);
             // Its date stays wrong when the clock has caught up with it.
             Sightings seen = known.appendMillis <= nowMillis && !isEarly
                     ? sightings.getIfPresent(key)
@@ -375,7 +380,7 @@ public final class PartitionLags {
             }
             long appendMillis = Math.min(known.appendMillis, nowMillis - seenMillis);
 
-            if (claiming != null && claiming.delayMillis() > 0 && known.appendMillis <= nowMillis) {
+            if (delayMillis > 0 && known.appendMillis <= nowMillis) {
                 // The group counts its delay from that date all the same.
                 appendMillis = known.appendMillis;
             }
