@@ -50,6 +50,17 @@ class ClusterWaitsTest {
     }
 
     @Test
+    void theStatusGivesShortTimesInSeconds() throws IOException {
+        CommandRun run = run(
+                "cluster status",
+                new Answer(
+                        200,
+                        "{'redundant': true, 'oldest_check_seconds': 0, 'healing': {'bytes_left': 9, 'seconds_left': 1}}"));
+
+        assertThat(run.out()).contains("about 1 s.", "is 0 s old.");
+    }
+
+    @Test
     void theStatusShowsTheProgressUntilAllCopiesAreRestored() throws IOException {
         CommandRun run = run("cluster status --wait", RESTORING, new Answer(200, "{'redundant': true}"));
 

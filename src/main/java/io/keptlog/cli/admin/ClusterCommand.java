@@ -100,8 +100,12 @@ public final class ClusterCommand {
     private static String healing(JsonNode status) {
         return "Restoring copies: "
                 + Output.size(status.at("/healing/bytes_left").asLong()) + " left, about "
-                + Output.duration(TimeUnit.SECONDS.toMillis(
-                        status.at("/healing/seconds_left").asLong())) + ".";
+                + duration(status.at("/healing/seconds_left").asLong()) + ".";
+    }
+
+    /** The server counts whole seconds, so milliseconds would claim too much. */
+    private static String duration(long seconds) {
+        return seconds < 2 ? seconds + " s" : Output.duration(TimeUnit.SECONDS.toMillis(seconds));
     }
 
     private static boolean isRedundant(JsonNode status) {
@@ -121,8 +125,7 @@ public final class ClusterCommand {
         JsonNode oldest = status.path("oldest_check_seconds");
         lines.add(
                 oldest.isNumber()
-                        ? "The oldest check of a copy is " + Output.duration(TimeUnit.SECONDS.toMillis(oldest.asLong()))
-                                + " old."
+                        ? "The oldest check of a copy is " + duration(oldest.asLong()) + " old."
                         : "Some copies may not have been checked for damage yet.");
         lines.add(
                 isRedundant(status)
