@@ -12,6 +12,7 @@ import io.keptlog.domain.DepthReport.EntryPlace;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -58,8 +59,10 @@ final class LedgerAudit {
     private double copiesPerBookie;
     /** Whether a check has ended since it has last started over. */
     private boolean current;
-    /** Whether the last check was allowed to repair. */
-    private boolean repairTried;
+    /** Whether the last check was allowed to repair, and got no further than the one before. */
+    private boolean repairStuck;
+    /** The {@link ListedCopies#holes} that no check has reached yet. */
+    private Map<String, Long> holes = Map.of();
 
     /** @param listed whether its checks use {@link ListedCopies}, which is as quick as reading the ends */
     LedgerAudit(LongSupplier nanoClock, boolean listed) {
@@ -111,6 +114,9 @@ final class LedgerAudit {
 
     /** The missing copies that the repair in progress has not reached. Those of a bookie that is away count when it is gone. */
     long copiesToRestore(Predicate<String> gone) {
+        if (!holes.isEmpty()) {
+            return holes.values().stream().mapToLong(Long::longValue).sum();
+        }
         long reached = scan == null || onlyLooks() ? 0 : scan.at;
         return missing.stream()
                 .filter(range -> range.present() > 0)
@@ -121,13 +127,23 @@ final class LedgerAudit {
                 .sum();
     }
 
-    /** Whether one of these bookies lacks copies that no repair has tried to write yet. */
+    /** Whether one of these bookies lacks copies that the next repair can be expected to write. */
     boolean awaitsRepairOn(Set<String> writable) {
-        return !repairTried
+        if (!holes.isEmpty()) {
+            return !Collections.disjoint(holes.keySet(), writable);
+        }
+        return !repairStuck
                 && missing.stream()
                         .filter(range -> range.present() > 0)
                         .flatMap(range -> range.lacking().entrySet().stream())
                         .anyMatch(copy -> copy.getValue() != CopyState.UNREACHABLE && writable.contains(copy.getKey()));
+    }
+
+    /** Lets these lists stand for the check that is still to come, which may be many turns away. */
+    void expect(ListedCopies lists) {
+        if (!current) {
+            holes = lists.holes();
+        }
     }
 
     /** Call this before {@link #due}. */
@@ -270,10 +286,11 @@ final class LedgerAudit {
 
     private void finish(LedgerReplication ledger, Scan done) {
         boolean onlyListed = listed && onlyLooks();
-        repairTried = !onlyListed && !ledger.open();
+        repairStuck = !onlyListed && !ledger.open() && done.rest.belowWriteQuorum() >= counts.belowWriteQuorum();
         scan = null;
         checked = true;
         current = true;
+        holes = Map.of();
         open = ledger.open();
         bookies = new HashSet<>();
         ledger.ensembles().values().forEach(bookies::addAll);

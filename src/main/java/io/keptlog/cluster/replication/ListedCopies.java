@@ -96,6 +96,21 @@ final class ListedCopies {
                 .toList();
     }
 
+    /** Live bookie → the number of its entries that only other bookies list. */
+    Map<String, Long> holes() {
+        var holes = new HashMap<String, Long>();
+        var lacking = new HashMap<String, CopyState>();
+        for (long entryId = 0; entryId < ledger.entries(); entryId++) {
+            lacking.clear();
+            if (count(entryId, lacking).present() > 0) {
+                lacking.keySet().stream()
+                        .filter(lists::containsKey)
+                        .forEach(bookie -> holes.merge(bookie, 1L, Long::sum));
+            }
+        }
+        return holes;
+    }
+
     /** The first entry from this one on that has fewer than two copies and is not lost; the number of entries if there is none. */
     long firstWithoutSecondCopy(long from) {
         var ignored = new HashMap<String, CopyState>();

@@ -115,7 +115,7 @@ final class PartitionAudit {
         return lackingBytes;
     }
 
-    /** Whether copies will be restored, but not yet: their ledger is still open, or has only been looked at. */
+    /** Whether copies will be restored, but not yet: their ledger is still open, or waits for its next check. */
     boolean awaitsRepair() {
         return awaitsRepair;
     }
@@ -141,10 +141,15 @@ final class PartitionAudit {
         NavigableMap<Long, Long> entries = partition.log().entries();
         Bookies.Sessions now = noticeBookies(entries);
         state.runIfDue(partition, live, stepDeadline());
-        if (hadTurn) {
-            verdict = new Verdict(now, checkSecondCopy(entries));
-        }
         LedgerLog log = partition.writableLog();
+        if (hadTurn) {
+            SecondCopy found = checkSecondCopy(entries);
+            if (found != secondCopy(now)) {
+                // Whoever sees the new verdict must also see the repairs that this check has found.
+                countRepairs(log, guaranteed, entries);
+            }
+            verdict = new Verdict(now, found);
+        }
         Long open = log == null ? null : log.openLedger();
         ledgers.keySet().retainAll(entries.keySet());
         var due = new ArrayList<Long>();
@@ -168,10 +173,14 @@ final class PartitionAudit {
             complete &= audit(partition, guaranteed, ledgerId, entries, turn);
         }
         report(guaranteed, complete);
+        countRepairs(log, guaranteed, entries);
+        hadTurn = true;
+    }
+
+    private void countRepairs(@Nullable LedgerLog log, boolean guaranteed, Map<Long, Long> entries) {
         countBytes(log == null ? Map.of() : log.ledgerBytes(), entries);
         Set<String> writable = client.bookies().writable(lookUpDeadline());
         awaitsRepair = guaranteed && ledgers.values().stream().anyMatch(ledger -> ledger.awaitsRepairOn(writable));
-        hadTurn = true;
     }
 
     private LedgerAudit ledger(long ledgerId) {
@@ -206,12 +215,20 @@ final class PartitionAudit {
         secondCopy.run(
                 entries.keySet(),
                 id -> client.ledgers(List.of(id), entries, lookUpDeadline()).getFirst(),
-                ledger -> steps.list(ledger, live),
+                this::listAndExpect,
                 (ledger, from) -> steps.check(List.of(ledger), new EntryPlace(ledger.ledgerId(), from), stepDeadline()),
                 id -> !context.settings().listsEntries() || ledger(id).hasSecondCopies(),
                 Deadline.inMillis(SECOND_COPY_MILLIS));
         SecondCopy messages = secondCopy.result(result.ranges());
         return messages == SecondCopy.PRESENT && state.isDue() ? SecondCopy.UNCHECKED : messages;
+    }
+
+    private @Nullable ListedCopies listAndExpect(LedgerReplication ledger) {
+        ListedCopies listed = steps.list(ledger, live);
+        if (listed != null) {
+            ledger(ledger.ledgerId()).expect(listed);
+        }
+        return listed;
     }
 
     private boolean audit(

@@ -26,6 +26,7 @@ import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
@@ -91,10 +92,18 @@ class HealingTest {
         }
     }
 
-    private ReplicaAuditor auditor(LedgerLog log, @Nullable Duration scrubEvery) {
-        var partition = new OwnedPartition(log, () -> {
+    private static OwnedPartition owned(LedgerLog log) {
+        return new OwnedPartition(log, () -> {
             throw new AssertionError("the auditor needs no offsets");
         });
+    }
+
+    private static AuditSettings settings(@Nullable Duration scrubEvery) {
+        return new AuditSettings(Duration.ofSeconds(1), Duration.ofMinutes(10), 8 << 20, scrubEvery, true);
+    }
+
+    private ReplicaAuditor auditor(LedgerLog log, @Nullable Duration scrubEvery) {
+        OwnedPartition partition = owned(log);
         return new ReplicaAuditor(
                 broker.client,
                 () -> List.of(partition),
@@ -103,7 +112,7 @@ class HealingTest {
                 new ClusterReports(broker.metadata),
                 InstantSource.system(),
                 room,
-                new AuditSettings(Duration.ofSeconds(1), Duration.ofMinutes(10), 8 << 20, scrubEvery, true));
+                settings(scrubEvery));
     }
 
     private SecondCopy verdict(ReplicaAuditor auditor) {
@@ -218,6 +227,7 @@ class HealingTest {
             awaitGoodCopy(0, ledgerId, 9);
             cluster.replaceDisk(0);
             broker.awaitWritableBookies(3);
+            assertThatTheRepairShowsWhileNoTurnReachesALedger(log);
             auditor.start();
 
             eventually()
@@ -229,6 +239,29 @@ class HealingTest {
             eventually().until(() -> auditor.healing() == null);
             assertThat(auditor.result(spec).written()).isEqualTo(10);
         }
+    }
+
+    private void assertThatTheRepairShowsWhileNoTurnReachesALedger(LedgerLog log) {
+        InstantSource clock = InstantSource.system();
+        AuditSettings settings = settings(null);
+        var audit = new PartitionAudit(
+                new PartitionAudit.Context(
+                        broker.client,
+                        new ReplicaRepair(broker.client, room, clock, settings.settled(), read -> {}, copied -> {}),
+                        new AwayBookies(settings.goneAfter()),
+                        new LossAcceptance(broker.client.acceptedLosses(), new ClusterReports(broker.metadata), clock),
+                        clock,
+                        settings),
+                spec);
+        var bookies = broker.client.bookies();
+
+        eventually().until(() -> {
+            audit.run(owned(log), true, Set.of(), Deadline.inMillis(0), () -> false);
+            return audit.secondCopy(bookies.sessions(bookies.live(soon()))) == SecondCopy.PRESENT;
+        });
+
+        assertThat(audit.awaitsRepair()).isTrue();
+        assertThat(audit.lackingBytes()).isPositive();
     }
 
     @Test

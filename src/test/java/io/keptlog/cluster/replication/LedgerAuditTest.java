@@ -67,6 +67,20 @@ class LedgerAuditTest {
     }
 
     @Test
+    void aRepairThatHasRestoredOnlySomeCopiesIsExpectedToGoOn() {
+        copies.liveBookies(ALL);
+        holesFrom = 2;
+        look(ENTRIES, true);
+
+        holesFrom = 6;
+        look(ENTRIES, false);
+        assertThat(copies.awaitsRepairOn(ALL)).isTrue();
+
+        look(ENTRIES, false);
+        assertThat(copies.awaitsRepairOn(ALL)).as("it gets no further").isFalse();
+    }
+
+    @Test
     void aCompleteClosedLedgerIsCheckedAgainOnlyWhenABookieLeavesOrReturns() {
         copies.liveBookies(ALL);
         assertThat(copies.due(ENTRIES, false)).isTrue();
