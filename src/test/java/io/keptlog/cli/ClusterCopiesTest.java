@@ -161,7 +161,8 @@ class ClusterCopiesTest {
         cluster.bookies().get(1).close();
         cluster.addBookie(true);
         startBroker();
-        assertThat(run("cluster remove --wait 2m " + dead).out()).startsWith("Removed " + dead);
+        CommandRun removal = run("cluster remove --wait 2m " + dead);
+        assertThat(removal.out()).as(removal.err()).startsWith("Removed " + dead);
         assertThat(client.readAll(topic, 0)).containsExactly("one", "two", "three");
         client.offset(topic, 0, "reader").has("/stored_offset", 1);
     }

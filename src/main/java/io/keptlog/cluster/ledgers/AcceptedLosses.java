@@ -17,7 +17,7 @@ import tools.jackson.databind.json.JsonMapper;
  * the next one. Thread-safe.
  */
 public final class AcceptedLosses {
-    private static final String PATH = ClusterMetadata.ROOT + "/accepted-losses/";
+    private static final String PARENT = ClusterMetadata.ROOT + "/accepted-losses";
     /** A run has less than 100 bytes, and a value at most a million. */
     private static final int RUNS_MAX = 5_000;
 
@@ -35,11 +35,23 @@ public final class AcceptedLosses {
     }
 
     private static String path(PartitionSpec spec) {
-        return PATH + PartitionStorage.name(spec);
+        return PARENT + "/" + PartitionStorage.name(spec);
     }
 
     public List<Run> of(PartitionSpec spec) {
-        ClusterMetadata.Value stored = metadata.getLatest(path(spec));
+        return at(path(spec));
+    }
+
+    /** For callers that do not know the partition. Reads the value of each partition that has accepted a loss. */
+    List<Run> inLedger(long ledgerId) {
+        return metadata.children(PARENT).stream()
+                .flatMap(name -> at(PARENT + "/" + name).stream())
+                .filter(run -> run.ledgerId() == ledgerId)
+                .toList();
+    }
+
+    private List<Run> at(String path) {
+        ClusterMetadata.Value stored = metadata.getLatest(path);
         return stored == null ? List.of() : parse(stored.bytes());
     }
 

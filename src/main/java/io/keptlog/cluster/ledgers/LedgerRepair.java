@@ -3,9 +3,11 @@ package io.keptlog.cluster.ledgers;
 
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
+import com.google.common.base.Suppliers;
 import com.google.common.collect.Sets;
 import io.keptlog.cluster.bookies.Bookies;
 import io.keptlog.cluster.bookies.RepairRoom;
+import io.keptlog.cluster.ledgers.AcceptedLosses.Run;
 import io.keptlog.cluster.ledgers.BookieCopies.Entry;
 import io.keptlog.cluster.ledgers.StoredFrame.EntryPosition;
 import io.keptlog.cluster.support.ClusterErrors;
@@ -25,6 +27,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongConsumer;
+import java.util.function.Supplier;
 import java.util.stream.LongStream;
 import org.apache.bookkeeper.client.LedgerMetadataBuilder;
 import org.apache.bookkeeper.client.api.LedgerMetadata;
@@ -309,6 +312,8 @@ public final class LedgerRepair {
     private Move advance(Place place, Move from, Deadline deadline) {
         Move move = from;
         int largestBytes = 0;
+        Supplier<List<Run>> givenUp =
+                Suppliers.memoize(() -> client.acceptedLosses().inLedger(place.ledgerId()));
         do {
             Set<String> live = client.bookies().live(lookUp());
             String target = move.target();
@@ -322,7 +327,7 @@ public final class LedgerRepair {
             var copied = Deadline.inMillis(COPY_MILLIS);
             long bytes = 0;
             for (int i = 0; i < some.size(); i++) {
-                int size = await(begun.get(i), some.get(i), target, copied);
+                int size = awaitUnlessGivenUp(begun.get(i), some.get(i), target, copied, givenUp);
                 bytes += size;
                 largestBytes = Math.max(largestBytes, size);
             }
@@ -334,6 +339,24 @@ public final class LedgerRepair {
             bytesCopied.accept(bytes);
         } while (move.next() < place.end() && !deadline.passed());
         return move;
+    }
+
+    /** All bookies had denied an entry when it was given up, so one that is away now has no good copy either. */
+    private static int awaitUnlessGivenUp(
+            CompletableFuture<Integer> copy,
+            EntryPosition position,
+            String target,
+            Deadline deadline,
+            Supplier<List<Run>> givenUp) {
+        try {
+            return deadline.get(copy);
+        } catch (ExecutionException | TimeoutException e) {
+            if (e.getCause() instanceof NoGoodCopy
+                    && givenUp.get().stream().anyMatch(run -> run.includes(position.ledgerId(), position.entryId()))) {
+                return 0;
+            }
+            throw ClusterErrors.unavailable(failure(position, target, e));
+        }
     }
 
     private static int await(
