@@ -2,11 +2,11 @@
 package io.keptlog.claims;
 
 import com.google.common.collect.ImmutableMap;
-import com.google.common.collect.ImmutableRangeSet;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Maps;
 import com.google.common.collect.Range;
 import com.google.common.collect.RangeSet;
+import com.google.common.collect.TreeRangeSet;
 import io.keptlog.claims.StepExecutor.Caller;
 import io.keptlog.claims.StepExecutor.Step;
 import io.keptlog.domain.Deadline;
@@ -56,8 +56,8 @@ final class DeadLetterCopies {
     private record Seen(long version, long moves) {}
 
     private final Map<DeadLetterCopy.Partition, Seen> seen = new ConcurrentHashMap<>();
-    /** The places whose recovery reports have been looked at since the group was loaded. */
-    private final Set<DeadLetterCopy.Partition> compared = ConcurrentHashMap.newKeySet();
+    /** For each place, the reported offsets that have been looked at since the group was loaded. */
+    private final Map<DeadLetterCopy.Partition, RangeSet<Long>> compared = new ConcurrentHashMap<>();
 
     private final AtomicLong moves = new AtomicLong();
     private volatile long removeAtMillis;
@@ -165,7 +165,7 @@ final class DeadLetterCopies {
         }
         Map<DeadLetterCopy.Partition, Long> places = oldestCopies(JobCategory.ALL, deadline);
         seen.keySet().retainAll(places.keySet());
-        compared.retainAll(places.keySet());
+        compared.keySet().retainAll(places.keySet());
         places.forEach((place, oldest) -> {
             try {
                 if (!asking.passed()) {
@@ -229,18 +229,26 @@ final class DeadLetterCopies {
         }
     }
 
-    /** If the queue was deleted before {@link #takeBackRemoved} could look, a repair may have removed letters first. */
+    /**
+     * A repair may have removed letters that {@link #takeBackRemoved} has not seen, because the queue was deleted first,
+     * or because a cluster has given them up since.
+     */
     private void followDeletion(DeadLetterCopy.Partition place, Deadline deadline) {
-        RangeSet<Long> reported = compared.contains(place) ? ImmutableRangeSet.of() : reportedOffsets(place);
+        RangeSet<Long> known = compared.get(place);
+        RangeSet<Long> reported = TreeRangeSet.create(reportedOffsets(place));
+        if (known != null) {
+            reported.removeAll(known);
+        }
         forEachBatch(
                 place,
                 ALL,
                 deadline,
                 letters -> executor.run(Caller.SERVER, deadline, machine -> {
-                    long replayedEnd = machine.state().replayedEnd();
+                    // A report that is older than the load cannot be about a newer job.
+                    long end = known == null ? machine.state().replayedEnd() : Long.MAX_VALUE;
                     machine.decisions.takeBack(Maps.filterEntries(
                             letters,
-                            letter -> letter.getKey() < replayedEnd
+                            letter -> letter.getKey() < end
                                     && reported.contains(letter.getValue().offset())));
                     // This passes those that have another owner now.
                     machine.decisions.discardedInQueue(letters);
@@ -301,12 +309,13 @@ final class DeadLetterCopies {
      * with the messages that reuse their offsets once a restore has dropped the reports.
      */
     private void takeBackRemoved(DeadLetterCopy.Partition place, Deadline deadline) {
-        if (compared.contains(place)
+        if (compared.containsKey(place)
                 || !environment.catalog().uses(Format.BALANCES)
                 || !(ownerOf(place) instanceof LetterOwner.Queue queue)) {
             return;
         }
-        for (Range<Long> reported : reportedOffsets(place).asRanges()) {
+        RangeSet<Long> all = reportedOffsets(place);
+        for (Range<Long> reported : all.asRanges()) {
             var copies = OffsetRanges.range(reported.lowerEndpoint(), reported.upperEndpoint());
             forEachBatch(place, copies, deadline, letters -> {
                 Map<Long, CopyState> states = statesOf(queue, letters);
@@ -315,7 +324,7 @@ final class DeadLetterCopies {
                 executor.run(Caller.SERVER, deadline, machine -> machine.decisions.takeBack(removed));
             });
         }
-        compared.add(place);
+        compared.put(place, all);
     }
 
     /** Both maps go by the offsets of the jobs. */

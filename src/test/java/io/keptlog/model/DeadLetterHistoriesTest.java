@@ -165,6 +165,22 @@ class DeadLetterHistoriesTest extends WrittenHistory {
     }
 
     @Test
+    void aLetterThatIsGivenUpWhileItsSourceIsLoadedOutlivesItsQueue() {
+        Group queue = queue("t0");
+        Group source = queue("t1");
+        redrive(source, queue);
+        send(source.topic);
+        send(source.topic);
+        failAll(source);
+        assertThat(count(source, "dead")).isEqualTo(2);
+
+        model.node().reportLoss("t0", 1);
+        Topics.delete(queue.topic);
+
+        assertThat(count(source, "dead")).isOne();
+    }
+
+    @Test
     void aQueueWithoutAWorkerCountsALetterThatARepairHasRemovedAsLost() {
         Group queue = queue("t0");
         Group source = queue("t1");

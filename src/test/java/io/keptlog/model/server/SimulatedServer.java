@@ -4,11 +4,17 @@ package io.keptlog.model.server;
 import ch.qos.logback.core.Appender;
 import io.keptlog.claims.ClaimCoordinator;
 import io.keptlog.cli.offline.RepairCommand;
+import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.RecoveryReport;
+import io.keptlog.service.CatalogLookup;
+import io.keptlog.storage.Catalog;
+import io.keptlog.storage.RecoveryReports;
 import io.keptlog.storage.history.SimulatedTime;
 import io.keptlog.storage.history.TimeRewriter;
 import io.keptlog.storage.producer.KeyMemory;
 import io.keptlog.system.harness.Reply;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
@@ -102,6 +108,34 @@ public final class SimulatedServer implements Server, AutoCloseable {
         long bytes = (long) (share * (Long) ReflectionTestUtils.getField(memory, "maxBytes"));
         ((AtomicLong) ReflectionTestUtils.getField(memory, "usedBytes")).addAndGet(bytes - takenMemoryBytes);
         takenMemoryBytes = bytes;
+    }
+
+    /** Reports an offset as given up while the server runs, as a cluster does when an operator accepts a loss. */
+    public void reportLoss(String topicName, long offset) {
+        PartitionSpec partition =
+                application.all(Catalog.class).findAny().orElseThrow().state().streams().values().stream()
+                        .flatMap(stream -> stream.topics().values().stream())
+                        .filter(topic -> topic.name().equals(topicName))
+                        .map(topic -> CatalogLookup.partition(topic, 0))
+                        .findAny()
+                        .orElseThrow();
+        run(() -> application
+                .all(RecoveryReports.class)
+                .findAny()
+                .orElseThrow()
+                .add(new RecoveryReport(
+                        Instant.EPOCH,
+                        partition.ref(),
+                        partition.incarnation(),
+                        RecoveryReport.Found.INTERIOR_DAMAGE,
+                        RecoveryReport.Action.REPAIRED,
+                        offset,
+                        offset + 1,
+                        -1,
+                        -1,
+                        true,
+                        null,
+                        "An operator has given this entry up.")));
     }
 
     /** Another client repeats a request beside the next ones, and ignores its replies. */
