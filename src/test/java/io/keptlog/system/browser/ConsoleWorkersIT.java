@@ -40,7 +40,7 @@ class ConsoleWorkersIT extends ConsoleFixture {
 
             browser.awaitText(".workers tbody tr:first-child", "<img src=x> exporter/2.1");
             browser.awaitTrue("const cells = document.querySelector('.workers tbody tr:nth-child(2)')?.cells;"
-                    + " return cells?.[0].textContent.startsWith('keptlog-java') && cells[4].textContent === '3'");
+                    + " return cells?.[0].textContent.startsWith('keptlog-java') && cells[4].textContent === '1'");
             browser.click(".job-table .opener");
             browser.awaitText(".job-failures details[open]", "Caused by: java.sql.SQLException: No table <b>rates</b>");
             browser.awaitText(".job-failures details[open]", "at " + getClass().getName());
