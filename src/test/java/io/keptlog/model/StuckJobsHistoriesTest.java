@@ -159,6 +159,21 @@ class StuckJobsHistoriesTest extends WrittenHistory {
     }
 
     @Test
+    void aJobWithAWrongDateThatWasRunBeforeTheDelayOfItsGroupCountsAsWaiting() {
+        Group group = group(topic("t0"), "g", "delay", "1h");
+        send(group.topic);
+        Disturbances.setClockBack(model, Duration.ofDays(2));
+        assertThat(show(group).path("attention")).isEmpty();
+        idle("2m");
+        assertThat(show(group).path("attention")).isEmpty();
+        Decisions.byState(group, "retry", "scheduled");
+
+        assertThat(show(group).path("attention")).isEmpty();
+        idle("2m");
+        assertThat(show(group).at("/attention/0/reason").asString("")).isEqualTo("no_worker");
+    }
+
+    @Test
     void aScheduledJobThatWasRunEarlyDoesNotHideThatJobsWait() {
         Group group = group(topic("t0"), "g");
         send(group.topic, "a", 172_800);

@@ -65,6 +65,17 @@ public final class PartitionLags {
 
     private record Message(long incarnation, long epoch, long offset) {}
 
+    /**
+     * How a group counts a message. It may count it as due before the message's own time, after a retry or when the
+     * clock was set back.
+     */
+    private enum Counted {
+        UNKNOWN,
+        DUE,
+        /** Due, and the group has no time of its own for it, as it has for a job that has waited for its delay. */
+        READY
+    }
+
     /** @param moved whether a move task has appended it for one group */
     private record Times(long appendMillis, long deliverAtMillis, boolean moved) {
         private static final int NO_GROUP = -1;
@@ -224,11 +235,11 @@ public final class PartitionLags {
                     next = GroupStart.first(group, log);
                 }
                 ageMillis = claims == null || group == null
-                        ? ageMillis(next, null, false)
+                        ? ageMillis(next, null, Counted.UNKNOWN)
                         : ageMillis(
                                 Objects.requireNonNullElse(claims.oldestDue(), next),
                                 group.options(),
-                                claims.lag() > 0);
+                                claims.lag() > 0 ? Counted.DUE : Counted.UNKNOWN);
                 readyAgeMillis = group == null ? 0 : readyAgeMillis(claims, next, group.options());
                 atLimit = group != null && claims != null && waitsForLimit(group, claims);
             } catch (KeptlogException e) {
@@ -344,22 +355,18 @@ public final class PartitionLags {
 
         private long readyAgeMillis(@Nullable Progress claims, long next, GroupOptions options) {
             if (claims == null) {
-                return ageMillis(next, options, false);
+                return ageMillis(next, options, Counted.UNKNOWN);
             }
             Progress.Backlog backlog = claims.backlog();
             return backlog == null
                     ? 0
                     : Math.max(
-                            ageMillis(backlog.firstOffset(), options, true),
+                            ageMillis(backlog.firstOffset(), options, Counted.READY),
                             clock.get().wallMillis() - backlog.dueMillis());
         }
 
-        /**
-         * @param claiming the options of a group that claims, for which a message ages from the time when it is due
-         * @param isDue whether the group counts it as due. It may do so before the message's own time, after a retry or
-         *     when the clock was set back
-         */
-        private long ageMillis(long offset, @Nullable GroupOptions claiming, boolean isDue) {
+        /** @param claiming the options of a group that claims, for which a message ages from the time when it is due */
+        private long ageMillis(long offset, @Nullable GroupOptions claiming, Counted counted) {
             Times known = timesOf(offset, claiming != null);
             if (known == null) {
                 return 0;
@@ -369,13 +376,14 @@ public final class PartitionLags {
             var key = new Log(log.spec().incarnation(), status.epoch());
             long delayMillis = claiming == null ? 0 : claiming.delayMillis();
             boolean isInDelay = known.appendMillis <= nowMillis && nowMillis < known.appendMillis + delayMillis;
-            boolean isEarly = isDue && (known.deliverAtMillis > nowMillis || isInDelay);
+            boolean isEarly = counted != Counted.UNKNOWN && (known.deliverAtMillis > nowMillis || isInDelay);
             // Its date stays wrong when the clock has caught up with it.
             Sightings seen = known.appendMillis <= nowMillis && !isEarly
                     ? sightings.getIfPresent(key)
                     : sightings.get(key, unused -> new Sightings());
             long seenMillis = seen == null ? 0 : seen.seenForMillis(offset, status.visibleEnd(), now.millis());
-            if (isEarly) {
+            boolean isInDelayWithoutDate = known.appendMillis > nowMillis && seenMillis < delayMillis;
+            if (isEarly || (counted == Counted.READY && isInDelayWithoutDate)) {
                 return seenMillis;
             }
             long appendMillis = Math.min(known.appendMillis, nowMillis - seenMillis);
