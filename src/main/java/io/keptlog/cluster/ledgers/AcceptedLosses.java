@@ -13,7 +13,7 @@ import tools.jackson.databind.json.JsonMapper;
 
 /**
  * The entries without a good copy that an operator has given up, in one value for each partition. A reader looks here
- * only after it has met such an entry, so nobody has to tell the owner, and a good copy that turns up is still served by
+ * only after a read has failed, so nobody has to tell the owner, and a good copy that turns up is still served by
  * the next one. Thread-safe.
  */
 public final class AcceptedLosses {
@@ -30,7 +30,11 @@ public final class AcceptedLosses {
     /** Stored as JSON, so the names of the components must not change. */
     public record Run(long ledgerId, long firstEntry, long lastEntry) {
         boolean includes(long ledger, long entryId) {
-            return ledgerId == ledger && firstEntry <= entryId && entryId <= lastEntry;
+            return overlaps(ledger, entryId, entryId);
+        }
+
+        boolean overlaps(long ledger, long first, long last) {
+            return ledgerId == ledger && firstEntry <= last && first <= lastEntry;
         }
     }
 

@@ -184,11 +184,15 @@ final class EntryReader implements AutoCloseable {
                     ErrorCode.PARTITION_READ_TIMEOUT,
                     "Entries " + first + " to " + last + " of ledger " + ledgerId + " did not arrive in time.");
         } catch (ExecutionException e) {
+            String what = "Entries " + first + " to " + last + " of ledger " + ledgerId;
             if (!LedgerClient.isAbsentFromBookies(e.getCause())) {
                 handles.invalidate(ledgerId);
+                // All bookies had denied an entry when it was given up, so none of them is waited for again.
+                if (client.acceptedLosses().of(spec).stream().anyMatch(run -> run.overlaps(ledgerId, first, last))) {
+                    throw damaged(what + " include one that was given up.", e);
+                }
             }
-            String what = "Entries " + first + " to " + last + " of ledger " + ledgerId;
-            // Only these two can be damage. A bookie may also answer "no such entry" for a corrupt copy
+            // Otherwise, only these two can be damage. A bookie may also answer "no such entry" for a corrupt copy
             // (https://github.com/apache/bookkeeper/issues/2908).
             if (LedgerClient.isBadCopy(e.getCause())) {
                 throw afterCorruptCopy(ledgerId, first, last, e, deadline);

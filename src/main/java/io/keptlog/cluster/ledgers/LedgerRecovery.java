@@ -208,11 +208,17 @@ public final class LedgerRecovery {
     /** Whether the last entry of each write set is there. */
     private boolean hasStripeUpTo(long entryId) {
         for (long id = entryId; id > Math.max(lastEntry, entryId - policy.ensembleSize()); id--) {
-            if (copiesOf(id).isEmpty()) {
+            if (copiesOf(id).isEmpty() && !isGivenUp(survey, closed.getLedgerId(), id)) {
                 return false;
             }
         }
         return true;
+    }
+
+    /** Whether a bookie has shown a bad copy of an entry whose loss is accepted. One that is away has no good copy then. */
+    private boolean isGivenUp(LedgerSurvey asked, long ledgerId, long entryId) {
+        return !asked.withBadCopyOf(entryId).isEmpty()
+                && client.acceptedLosses().inLedger(ledgerId).stream().anyMatch(run -> run.includes(ledgerId, entryId));
     }
 
     private Map<String, Entry> copiesOf(long entryId) {
@@ -255,7 +261,7 @@ public final class LedgerRecovery {
             var asked = new LedgerSurvey(client, mark.ledgerId(), deadline);
             asked.askForLastEntry(bookies);
             asked.searchBeyond(bookies, mark.entryId() - 1, earlier.getEnsembleSize());
-            if (asked.newest().entryId() < mark.entryId()) {
+            if (asked.newest().entryId() < mark.entryId() && !isGivenUp(asked, mark.ledgerId(), mark.entryId())) {
                 requireAllAnswers(asked, mark.ledgerId());
             }
         }
@@ -308,7 +314,7 @@ public final class LedgerRecovery {
         if (bad == 0 || (entryId > confirmed && bad + silent < policy.ackQuorum())) {
             return false;
         }
-        if (silent > 0) {
+        if (silent > 0 && !isGivenUp(survey, closed.getLedgerId(), entryId)) {
             requireAllAnswers(survey, closed.getLedgerId());
         }
         return true;

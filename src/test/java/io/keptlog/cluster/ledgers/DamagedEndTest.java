@@ -8,6 +8,7 @@ import static io.keptlog.storage.TestLogs.soon;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertAll;
 
 import io.keptlog.cluster.LocalCluster;
 import io.keptlog.cluster.dev.LocalBookie;
@@ -19,6 +20,7 @@ import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.domain.RecoveryReport;
 import io.keptlog.storage.IdempotentAppendContract;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -29,6 +31,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.apache.bookkeeper.client.api.WriteHandle;
 import org.awaitility.Awaitility;
@@ -42,6 +45,9 @@ class DamagedEndTest {
     private static final QuorumPolicy POLICY = QuorumPolicy.THREE_COPIES;
     private static final int SENT = 5;
     private static final int LAST = SENT - 1;
+    /** Partition → its entry that is bad in all copies, and given up before a bookie goes away. */
+    private static final Map<String, Integer> GIVEN_UP =
+            Map.of("first", 0, "inner", 2, "marked end", LAST, "unmarked end", LAST);
     /** Seen from an entry's ledger ID, which a bookie checks itself. */
     private static final int ENTRY_ID_BYTES = 8;
 
@@ -66,7 +72,7 @@ class DamagedEndTest {
         LedgerLog log = broker.create(specs.get(name), POLICY);
         messages(name, SENT).forEach(message -> append(log, message));
         ledgers.put(name, log.openLedger());
-        if (name.equals("marked")) {
+        if (name.startsWith("marked")) {
             log.saveHighWaterMark(null);
         }
         var copies = new BookieCopies(broker.client);
@@ -101,12 +107,18 @@ class DamagedEndTest {
         try (var cluster = new LocalCluster(directory, 3);
                 var former = new LedgerFixture(cluster)) {
             List.of("one", "header", "two", "marked", "unmarked").forEach(name -> send(former, cluster, name));
+            GIVEN_UP.keySet().forEach(name -> send(former, cluster, name));
             cluster.bookies().forEach(LocalBookie::close);
             damageHeader(cluster.directory(0), "header");
             LocalCluster.flipBit(cluster.directory(0), last("one"));
             for (int bookie = 0; bookie < 3; bookie++) {
                 LocalCluster.flipBit(cluster.directory(bookie), last("marked"));
                 LocalCluster.flipBit(cluster.directory(bookie), last("unmarked"));
+                for (Map.Entry<String, Integer> bad : GIVEN_UP.entrySet()) {
+                    LocalCluster.flipBit(
+                            cluster.directory(bookie),
+                            messages(bad.getKey(), SENT).get(bad.getValue()));
+                }
             }
             for (int bookie = 0; bookie < 2; bookie++) {
                 LocalCluster.flipBit(cluster.directory(bookie), last("two"));
@@ -124,11 +136,17 @@ class DamagedEndTest {
                 assertHasAll(next, "header");
                 assertThatThrownBy(() -> next.reopen(specs.get("two"), POLICY))
                         .hasMessageContaining("the partition waits");
+                assertAll(GIVEN_UP.entrySet().stream()
+                        .map(bad -> () -> assertGoesOnWithoutTheThirdBookie(next, bad.getKey(), bad.getValue())));
 
                 cluster.restart(2);
                 next.awaitWritableBookies(3);
                 Awaitility.await().ignoreExceptions().untilAsserted(() -> assertHasAll(next, "two"));
-                assertThat(new ClusterReports(next.metadata).list()).isEmpty();
+                assertThat(new ClusterReports(next.metadata).list())
+                        .extracting(RecoveryReport::incarnation)
+                        .containsExactlyInAnyOrderElementsOf(GIVEN_UP.keySet().stream()
+                                .map(name -> specs.get(name).incarnation())
+                                .toList());
                 assertGoesOnAfterTheLossIsAccepted(next, "marked");
                 assertGoesOnAfterTheLossIsAccepted(next, "unmarked");
             }
@@ -194,6 +212,23 @@ class DamagedEndTest {
     private void assertHasAll(LedgerFixture broker, String name) {
         try (LedgerLog log = broker.reopen(specs.get(name), POLICY)) {
             assertThat(readAll(log, 0)).isEqualTo(messages(name, SENT));
+        }
+    }
+
+    private void assertGoesOnWithoutTheThirdBookie(LedgerFixture broker, String name, int entry) {
+        PartitionSpec spec = specs.get(name);
+        broker.client.acceptedLosses().add(spec, List.of(new AcceptedLosses.Run(ledgers.get(name), entry, entry)), 0);
+        // The next owner finds an empty ledger behind the damaged one.
+        broker.reopen(spec, POLICY).close();
+        try (LedgerLog log = broker.reopen(spec, POLICY)) {
+            long added = append(log, "new").baseOffset();
+            assertThat(added).isGreaterThanOrEqualTo(SENT);
+            assertThat(DamagedEntryTest.offsets(log))
+                    .filteredOn(offset -> offset != added)
+                    .isEqualTo(LongStream.range(0, SENT)
+                            .filter(offset -> offset != entry)
+                            .boxed()
+                            .toList());
         }
     }
 

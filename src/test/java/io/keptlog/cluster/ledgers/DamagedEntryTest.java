@@ -136,7 +136,7 @@ class DamagedEntryTest {
     }
 
     /** Those of all messages that a reader gets. */
-    private static List<Long> offsets(LedgerLog log) {
+    static List<Long> offsets(LedgerLog log) {
         var found = new ArrayList<Long>();
         for (long next = 0; next < log.status().endOffset(); ) {
             try (Slice slice = log.read(next, SENT, 1 << 20, Visibility.TOPIC)) {
