@@ -6,6 +6,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 import tools.jackson.core.type.TypeReference;
@@ -52,6 +53,19 @@ public final class AcceptedLosses {
                 .flatMap(name -> at(PARENT + "/" + name).stream())
                 .filter(run -> run.ledgerId() == ledgerId)
                 .toList();
+    }
+
+    /** The newest entry up to this one that is not given up; −1 if there is none. Costs as much as {@link #inLedger}. */
+    long lastKept(long ledgerId, long entryId) {
+        long kept = entryId;
+        for (Run run : inLedger(ledgerId).stream()
+                .sorted(Comparator.comparingLong(Run::lastEntry).reversed())
+                .toList()) {
+            if (run.includes(ledgerId, kept)) {
+                kept = run.firstEntry() - 1;
+            }
+        }
+        return kept;
     }
 
     private List<Run> at(String path) {

@@ -262,7 +262,12 @@ public final class LedgerRecovery {
             asked.askForLastEntry(bookies);
             asked.searchBeyond(bookies, mark.entryId() - 1, earlier.getEnsembleSize());
             if (asked.newest().entryId() < mark.entryId() && !isGivenUp(asked, mark.ledgerId(), mark.entryId())) {
-                requireAllAnswers(asked, mark.ledgerId());
+                // A replaced disk gets no copy of what was given up, so the entry before that has to show its age.
+                long kept = client.acceptedLosses().lastKept(mark.ledgerId(), mark.entryId());
+                asked.searchBeyond(bookies, Math.max(-1, kept - 1), earlier.getEnsembleSize());
+                if (asked.newest().entryId() < kept) {
+                    requireAllAnswers(asked, mark.ledgerId());
+                }
             }
         }
     }

@@ -153,6 +153,54 @@ class DamagedEndTest {
         }
     }
 
+    /** A disk that is replaced gets no copy of an entry that was given up, not even a bad one. */
+    @Test
+    void aGivenUpEndThatTheAnsweringBookiesLackIsNotWaitedFor() throws Exception {
+        try (var cluster = new LocalCluster(directory, 3);
+                var broker = new LedgerFixture(cluster)) {
+            broker.client
+                    .bookies()
+                    .away()
+                    .useNodes(cluster.bookies().stream().map(LocalBookie::id).toList(), () -> true, 1 << 20);
+            var copies = new BookieCopies(broker.client);
+            var intact = new HashMap<EntryPosition, BookieCopies.Entry>();
+            String holder = cluster.bookies().getLast().id();
+            for (String name : List.of("marked end", "marked and kept", "marked and short")) {
+                send(broker, cluster, name);
+                // The first call closes the ledger, and the second leaves an empty one behind it.
+                broker.reopen(specs.get(name), POLICY).close();
+                broker.reopen(specs.get(name), POLICY).close();
+                long ledger = ledgers.get(name);
+                if (!name.equals("marked and kept")) {
+                    broker.client
+                            .acceptedLosses()
+                            .add(specs.get(name), List.of(new AcceptedLosses.Run(ledger, LAST, LAST)), 0);
+                }
+                for (int entry = 0; entry < (name.equals("marked and short") ? LAST - 1 : LAST); entry++) {
+                    var position = new EntryPosition(ledger, entry);
+                    intact.put(position, soon().get(copies.read(holder, position)));
+                }
+            }
+            for (int bookie = 0; bookie < 2; bookie++) {
+                cluster.replaceDisk(bookie);
+                String id = cluster.bookies().get(bookie).id();
+                intact.forEach((position, entry) -> Awaitility.await()
+                        .pollDelay(Duration.ZERO)
+                        .ignoreExceptions()
+                        .untilAsserted(() -> soon().get(copies.write(id, position, entry))));
+            }
+            cluster.bookies().getLast().close();
+            broker.awaitWritableBookies(2);
+
+            for (String name : List.of("marked and kept", "marked and short")) {
+                assertThatThrownBy(() -> broker.reopen(specs.get(name), POLICY))
+                        .as("%s lacks an entry that nobody has given up", name)
+                        .hasMessageContaining("the partition waits");
+            }
+            assertGoesOnWithoutTheThirdBookie(broker, "marked end", LAST);
+        }
+    }
+
     @Test
     void offsetsGoBackAndProducersAreRebuiltOnceAllBookiesHaveShownABadCopy() throws Exception {
         PartitionSpec spec = LedgerFixture.newSpec(Durability.REPLICATED);
