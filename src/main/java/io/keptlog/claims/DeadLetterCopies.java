@@ -2,11 +2,11 @@
 package io.keptlog.claims;
 
 import com.google.common.collect.ImmutableMap;
+import com.google.common.collect.ImmutableRangeSet;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Maps;
 import com.google.common.collect.Range;
 import com.google.common.collect.RangeSet;
-import com.google.common.collect.TreeRangeSet;
 import io.keptlog.claims.StepExecutor.Caller;
 import io.keptlog.claims.StepExecutor.Step;
 import io.keptlog.domain.Deadline;
@@ -56,8 +56,8 @@ final class DeadLetterCopies {
     private record Seen(long version, long moves) {}
 
     private final Map<DeadLetterCopy.Partition, Seen> seen = new ConcurrentHashMap<>();
-    /** For each place, the reported offsets that have been looked at since the group was loaded. */
-    private final Map<DeadLetterCopy.Partition, RangeSet<Long>> compared = new ConcurrentHashMap<>();
+    /** The places whose letters have been compared with the recovery reports since the group was loaded. */
+    private final Set<DeadLetterCopy.Partition> compared = ConcurrentHashMap.newKeySet();
 
     private final AtomicLong moves = new AtomicLong();
     private volatile long removeAtMillis;
@@ -165,7 +165,7 @@ final class DeadLetterCopies {
         }
         Map<DeadLetterCopy.Partition, Long> places = oldestCopies(JobCategory.ALL, deadline);
         seen.keySet().retainAll(places.keySet());
-        compared.keySet().retainAll(places.keySet());
+        compared.retainAll(places.keySet());
         places.forEach((place, oldest) -> {
             try {
                 if (!asking.passed()) {
@@ -229,35 +229,32 @@ final class DeadLetterCopies {
         }
     }
 
-    /**
-     * A repair may have removed letters that {@link #takeBackRemoved} has not seen, because the queue was deleted first,
-     * or because a cluster has given them up since.
-     */
+    /** A damaged letter stays, and so does one that a repair has removed before {@link #takeBackRemoved} could see it. */
     private void followDeletion(DeadLetterCopy.Partition place, Deadline deadline) {
-        RangeSet<Long> known = compared.get(place);
-        RangeSet<Long> reported = TreeRangeSet.create(reportedOffsets(place));
-        if (known != null) {
-            reported.removeAll(known);
-        }
+        RangeSet<Long> damaged = environment.actions().get().damagedOffsets(refOf(place), place.incarnation());
+        RangeSet<Long> removed = compared.contains(place) ? ImmutableRangeSet.of() : reportedOffsets(place);
         forEachBatch(
                 place,
                 ALL,
                 deadline,
                 letters -> executor.run(Caller.SERVER, deadline, machine -> {
-                    // A report that is older than the load cannot be about a newer job.
-                    long end = known == null ? machine.state().replayedEnd() : Long.MAX_VALUE;
-                    machine.decisions.takeBack(Maps.filterEntries(
-                            letters,
-                            letter -> letter.getKey() < end
-                                    && reported.contains(letter.getValue().offset())));
+                    // A repair is older than the load, so it cannot have removed the letter of a newer job.
+                    long end = machine.state().replayedEnd();
+                    machine.decisions.takeBack(Maps.filterEntries(letters, letter -> {
+                        long copy = letter.getValue().offset();
+                        return damaged.contains(copy) || (letter.getKey() < end && removed.contains(copy));
+                    }));
                     // This passes those that have another owner now.
                     machine.decisions.discardedInQueue(letters);
                 }));
     }
 
     private RangeSet<Long> reportedOffsets(DeadLetterCopy.Partition place) {
-        var ref = new PartitionRef(partition.ref().streamId(), place.topicId(), place.partitionId());
-        return environment.actions().get().reportedOffsets(ref, place.incarnation());
+        return environment.actions().get().reportedOffsets(refOf(place), place.incarnation());
+    }
+
+    private PartitionRef refOf(DeadLetterCopy.Partition place) {
+        return new PartitionRef(partition.ref().streamId(), place.topicId(), place.partitionId());
     }
 
     private void followQueue(
@@ -309,13 +306,12 @@ final class DeadLetterCopies {
      * with the messages that reuse their offsets once a restore has dropped the reports.
      */
     private void takeBackRemoved(DeadLetterCopy.Partition place, Deadline deadline) {
-        if (compared.containsKey(place)
+        if (compared.contains(place)
                 || !environment.catalog().uses(Format.BALANCES)
                 || !(ownerOf(place) instanceof LetterOwner.Queue queue)) {
             return;
         }
-        RangeSet<Long> all = reportedOffsets(place);
-        for (Range<Long> reported : all.asRanges()) {
+        for (Range<Long> reported : reportedOffsets(place).asRanges()) {
             var copies = OffsetRanges.range(reported.lowerEndpoint(), reported.upperEndpoint());
             forEachBatch(place, copies, deadline, letters -> {
                 Map<Long, CopyState> states = statesOf(queue, letters);
@@ -324,7 +320,7 @@ final class DeadLetterCopies {
                 executor.run(Caller.SERVER, deadline, machine -> machine.decisions.takeBack(removed));
             });
         }
-        compared.put(place, all);
+        compared.add(place);
     }
 
     /** Both maps go by the offsets of the jobs. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import com.google.common.collect.ImmutableRangeSet;
 import com.google.common.collect.Range;
 import com.google.common.collect.RangeSet;
 import io.keptlog.claims.StepExecutor.Caller;
@@ -10,6 +11,7 @@ import java.util.List;
 import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentSkipListSet;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,8 +28,18 @@ final class RemovedMessages {
     private final StepExecutor executor;
     private final JobFetcher fetcher;
 
-    /** Two calls may check the same jobs, which does no harm. */
-    private volatile long nextOffset;
+    /** One comparison of the jobs with the reports. Two calls may check the same jobs, which does no harm. */
+    private static final class Pass {
+        final long reportsVersion;
+        volatile @Nullable RangeSet<Long> reported;
+        volatile long nextOffset;
+
+        Pass(long reportsVersion) {
+            this.reportsVersion = reportsVersion;
+        }
+    }
+
+    private volatile Pass latest = new Pass(Long.MIN_VALUE);
 
     /** The jobs that were running when their turn came. Their workers may still finish them, so their check waits. */
     private final NavigableSet<Long> leased = new ConcurrentSkipListSet<>();
@@ -40,24 +52,32 @@ final class RemovedMessages {
 
     /** @param reading no further check begins after this, and the next call goes on */
     void count(Deadline reading, Deadline deadline) {
-        if ((nextOffset == ALL_CHECKED && leased.isEmpty())
-                || partition.require().options().queue() == null) {
+        if (partition.require().options().queue() == null) {
             return;
         }
-        long end = executor.step(
-                        Caller.READ_ONLY, deadline, machine -> machine.state().replayedEnd())
+        // A cluster gives messages up while the group is loaded.
+        long reportsVersion = fetcher.actions().reportsVersion();
+        Pass pass = latest;
+        if (pass.reportsVersion != reportsVersion) {
+            pass = new Pass(reportsVersion);
+            latest = pass;
+        }
+        if (pass.nextOffset == ALL_CHECKED && leased.isEmpty()) {
+            return;
+        }
+        long end = executor.step(Caller.READ_ONLY, deadline, machine -> machine.state()
+                        .window
+                        .endOffset())
                 .result();
         try {
-            if (nextOffset < end) {
-                RangeSet<Long> reported = fetcher.actions()
-                        .reportedOffsets(partition.ref(), partition.log().spec().incarnation());
-                for (Range<Long> range : reported.asRanges()) {
-                    if (!check(range.lowerEndpoint(), Math.min(end, range.upperEndpoint()), reading, deadline)) {
+            if (pass.nextOffset < end) {
+                for (Range<Long> range : reported(pass).asRanges()) {
+                    if (!check(pass, range.lowerEndpoint(), Math.min(end, range.upperEndpoint()), reading, deadline)) {
                         return;
                     }
                 }
             }
-            nextOffset = ALL_CHECKED;
+            pass.nextOffset = ALL_CHECKED;
             for (boolean more = true; more && !leased.isEmpty() && !reading.passed(); ) {
                 List<Long> checked = executor.step(Caller.SERVER, deadline, this::checkLeased)
                         .result();
@@ -70,16 +90,27 @@ final class RemovedMessages {
         }
     }
 
+    /** Lists the reports only once, because a pass waits at a damaged message until that is given up. */
+    private RangeSet<Long> reported(Pass pass) {
+        RangeSet<Long> reported = pass.reported;
+        if (reported == null) {
+            reported = ImmutableRangeSet.copyOf(fetcher.actions()
+                    .reportedOffsets(partition.ref(), partition.log().spec().incarnation()));
+            pass.reported = reported;
+        }
+        return reported;
+    }
+
     /** False if the time has run out. */
-    private boolean check(long fromOffset, long toOffset, Deadline reading, Deadline deadline) {
-        for (long next = Math.max(nextOffset, fromOffset); next < toOffset; ) {
+    private boolean check(Pass pass, long fromOffset, long toOffset, Deadline reading, Deadline deadline) {
+        for (long next = Math.max(pass.nextOffset, fromOffset); next < toOffset; ) {
             if (reading.passed()) {
                 return false;
             }
             long from = next;
             next = executor.step(Caller.SERVER, deadline, machine -> checkSome(machine, from, toOffset))
                     .result();
-            nextOffset = next;
+            pass.nextOffset = next;
             executor.letOthersIn();
         }
         return true;

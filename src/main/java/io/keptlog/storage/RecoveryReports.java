@@ -21,6 +21,11 @@ public interface RecoveryReports {
     /** Oldest first. */
     List<RecoveryReport> list();
 
+    /** Changes after a report was added; in a cluster, only at a later call. Unlike {@link #list}, it never waits. */
+    default long version() {
+        return list().size();
+    }
+
     /** The reports with their IDs and whether they are resolved. A store that cannot resolve reports numbers them in order. */
     default List<KeptReport> kept() {
         List<RecoveryReport> all = list();

@@ -4,6 +4,7 @@ package io.keptlog.claims;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.collect.ImmutableRangeSet;
+import com.google.common.collect.Range;
 import com.google.common.collect.RangeSet;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
@@ -87,6 +88,10 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
     final Set<Long> damaged = new HashSet<>();
 
     final Map<Long, Gap.Reason> holes = new HashMap<>();
+    /** The offsets that each recovery report names. */
+    final List<Range<Long>> reports = new ArrayList<>();
+
+    int reportListings;
     InMemoryPartitionLog log;
     FileOffsetStore offsets;
     boolean deadLetterTopicFails;
@@ -340,7 +345,18 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
 
     @Override
     public RangeSet<Long> reportedOffsets(PartitionRef partition, long incarnation) {
-        return ImmutableRangeSet.of();
+        reportListings++;
+        return ImmutableRangeSet.unionOf(reports);
+    }
+
+    @Override
+    public RangeSet<Long> damagedOffsets(PartitionRef partition, long incarnation) {
+        return reportedOffsets(partition, incarnation);
+    }
+
+    @Override
+    public long reportsVersion() {
+        return reports.size();
     }
 
     @Override

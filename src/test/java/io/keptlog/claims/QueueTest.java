@@ -3,6 +3,7 @@ package io.keptlog.claims;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.collect.Range;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.claims.ClaimCall;
@@ -96,6 +97,27 @@ class QueueTest {
         node.passes(1);
         assertThat(queue.receive(1, 0).deliveries()).containsExactly(2);
         assertThat(queue.receive(1, 0).deliveries()).containsExactly(3);
+    }
+
+    @Test
+    void aMessageThatIsGivenUpWhileItsQueueIsLoadedCountsAsLostWithoutAReceive() {
+        start(false);
+        node.produce("a", "b", "c");
+        queue.receive(10, 1_000);
+        node.passes(HOUR);
+        assertThat(node.progress().lost()).isZero();
+        int listings = node.reportListings;
+
+        // The report is stored before the gap is.
+        node.damaged.add(1L);
+        node.reports.add(Range.closedOpen(1L, 2L));
+        assertThat(node.progress().lost()).isZero();
+        node.damaged.clear();
+        node.holes.put(1L, Gap.Reason.DAMAGE);
+
+        assertThat(node.progress().lost()).isOne();
+        assertThat(queue.counts()).isEqualTo(new QueueCounts(2, 0, 0));
+        assertThat(node.reportListings).isEqualTo(listings + 1);
     }
 
     @Test

@@ -181,6 +181,21 @@ class DeadLetterHistoriesTest extends WrittenHistory {
     }
 
     @Test
+    void aLetterThatIsGivenUpOutlivesItsQueueAlthoughNobodyHasCountedItsSource() {
+        Group queue = queue("t0");
+        Group source = queue("t1");
+        redrive(source, queue);
+        send(source.topic);
+        send(source.topic);
+        failAll(source);
+
+        model.node().reportLoss("t0", 1);
+        Topics.delete(queue.topic);
+
+        assertThat(count(source, "dead")).isOne();
+    }
+
+    @Test
     void aQueueWithoutAWorkerCountsALetterThatARepairHasRemovedAsLost() {
         Group queue = queue("t0");
         Group source = queue("t1");

@@ -3,12 +3,14 @@ package io.keptlog.cluster.metadata;
 
 import com.fasterxml.jackson.annotation.JsonAutoDetect.Visibility;
 import com.google.common.base.Suppliers;
+import io.keptlog.domain.Deadline;
 import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.RecoveryReport.KeptReport;
 import io.keptlog.storage.RecoveryReports;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -21,12 +23,18 @@ public final class ClusterReports implements RecoveryReports {
     /** A report has a few hundred bytes, and a value at most a million. */
     private static final int REPORTS_MAX = 1_000;
 
+    private static final long VERSION_READ_EVERY_MILLIS = 1_000;
+
     private static final JsonMapper JSON = JsonMapper.builder()
             .changeDefaultVisibility(v -> v.withIsGetterVisibility(Visibility.NONE))
             .build();
 
     private final ClusterMetadata metadata;
     private final Supplier<RestoredEnds> restoredEnds;
+
+    private volatile long version = -1;
+    private CompletableFuture<Void> versionRead = CompletableFuture.completedFuture(null);
+    private Deadline nextVersionRead = Deadline.inMillis(0);
 
     public ClusterReports(ClusterMetadata metadata) {
         this.metadata = metadata;
@@ -83,6 +91,19 @@ public final class ClusterReports implements RecoveryReports {
     @Override
     public List<RecoveryReport> list() {
         return kept().stream().map(KeptReport::report).toList();
+    }
+
+    /** Any broker may add a report, so this starts a read in the background. After a failed read, a later call tries again. */
+    @Override
+    public synchronized long version() {
+        if (versionRead.isDone() && nextVersionRead.passed()) {
+            nextVersionRead = Deadline.inMillis(VERSION_READ_EVERY_MILLIS);
+            versionRead = metadata.store()
+                    .get(PATH)
+                    .thenAccept(found ->
+                            found.ifPresent(value -> version = value.getStat().getVersion()));
+        }
+        return version;
     }
 
     @Override

@@ -50,6 +50,7 @@ public final class FileRecoveryReports implements RecoveryReports, AutoCloseable
     private final TreeMap<Long, KeptReport> reports = new TreeMap<>();
 
     private long nextId;
+    private long version;
 
     private FileRecoveryReports(JournalSettings settings, JournalEnvironment environment) {
         this.journal = new Journal(settings, environment, this::capture);
@@ -152,6 +153,7 @@ public final class FileRecoveryReports implements RecoveryReports, AutoCloseable
 
     private synchronized void remember(KeptReport report) {
         reports.put(report.id(), report);
+        version++;
         nextId = Math.max(nextId, report.id() + 1);
         if (reports.size() > RECOVERY_REPORTS_MAX) {
             // Resolved reports are dropped first.
@@ -167,6 +169,11 @@ public final class FileRecoveryReports implements RecoveryReports, AutoCloseable
     @Override
     public List<RecoveryReport> list() {
         return kept().stream().map(KeptReport::report).toList();
+    }
+
+    @Override
+    public synchronized long version() {
+        return version;
     }
 
     @Override
