@@ -5,13 +5,13 @@ import static io.keptlog.service.ServiceFixture.id;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.mockito.ArgumentMatchers.any;
 import static org.mockito.ArgumentMatchers.anyInt;
-import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.when;
 
 import io.keptlog.claims.ClaimCoordinator;
 import io.keptlog.claims.ClaimEnvironment;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.claims.GroupActions;
+import io.keptlog.claims.MockActions;
 import io.keptlog.claims.Now;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
@@ -61,7 +61,7 @@ class GroupLimitsTest implements ClaimRouter {
 
     private final ServiceFixture fixture = new ServiceFixture();
     private final WaitingClients readers = new WaitingClients(100, 100);
-    private final GroupActions actions = mock(GroupActions.class);
+    private final GroupActions actions = MockActions.withoutReports();
     private final AtomicLong millis = new AtomicLong(1);
     private final AtomicLong wallAhead = new AtomicLong(fixture.clock.millis());
     private volatile BiConsumer<Integer, ClaimCall<?>> beforeCall = (partition, call) -> {};

@@ -4,12 +4,12 @@ package io.keptlog.service.groups;
 import static io.keptlog.service.ServiceFixture.id;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.mockito.Mockito.mock;
 
 import io.keptlog.claims.ClaimCoordinator;
 import io.keptlog.claims.ClaimEnvironment;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.claims.GroupActions;
+import io.keptlog.claims.MockActions;
 import io.keptlog.claims.Now;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
@@ -57,7 +57,7 @@ class QueueServiceTest {
 
     private final ServiceFixture fixture = new ServiceFixture();
     private final WaitingClients readers = new WaitingClients(1_000, 1_000);
-    private final GroupActions nothingIsMissing = mock(GroupActions.class);
+    private final GroupActions nothingIsMissing = MockActions.withoutReports();
     private volatile int brokenPartition = -1;
     private FileOffsetStore offsets;
     private GroupService groups;

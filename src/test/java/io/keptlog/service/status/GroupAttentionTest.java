@@ -11,6 +11,7 @@ import static org.mockito.Mockito.when;
 import io.keptlog.claims.ClaimCoordinator;
 import io.keptlog.claims.ClaimEnvironment;
 import io.keptlog.claims.GroupActions;
+import io.keptlog.claims.MockActions;
 import io.keptlog.claims.Now;
 import io.keptlog.domain.Finding;
 import io.keptlog.domain.catalog.CatalogChange;
@@ -78,7 +79,7 @@ class GroupAttentionTest {
                 new SimulatedFiles(1, SimulatedFiles.Options.HARSH), SimulatedFiles.ROOT.resolve("data"), server.clock);
         offsets = new SmallJournals(Thread.ofVirtual().factory(), server.clock)
                 .offsets(data, new InMemoryReports(), 1_000);
-        GroupActions actions = mock(GroupActions.class);
+        GroupActions actions = MockActions.withoutReports();
         var environment = new ClaimEnvironment(
                 server.catalogStore,
                 new DurabilityStrategies(new ReplicatedStrategy(), new PersistedStrategy()),
