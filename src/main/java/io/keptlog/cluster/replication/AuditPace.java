@@ -47,7 +47,7 @@ final class AuditPace {
         return healingUntilNanos - nanoClock.getAsLong() > 0;
     }
 
-    /** The mean since the present repairs began, and at first at least the rate; 0 if there are none. */
+    /** The mean speed of the running repairs, or 0 without any. An early estimate is at least the audit's rate. */
     long copiedPerSecond() {
         return isHealing() ? copiedPerSecond : 0;
     }

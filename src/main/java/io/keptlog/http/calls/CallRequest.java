@@ -24,7 +24,7 @@ final class CallRequest extends HttpServletRequestWrapper {
     private final Map<String, Object> attributes = new HashMap<>();
     private final ServletInputStream body;
 
-    /** What the calls take from the shared request. It is read beforehand, because that request is not thread-safe. */
+    /** Who sent the shared request. We read this before the calls start, because the request is not thread-safe. */
     record Sender(HttpServletRequest request, String address, @Nullable String credentials, @Nullable String agent) {
         static Sender of(HttpServletRequest request) {
             return new Sender(

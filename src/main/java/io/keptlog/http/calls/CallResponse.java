@@ -20,7 +20,7 @@ import org.springframework.http.HttpHeaders;
  * length, that part goes ahead. For one thread.
  */
 final class CallResponse extends HttpServletResponseWrapper implements BufferedReply {
-    /** What this class does not override fails, instead of changing the shared response. */
+    /** Every method that this class does not override throws, so that no call can change the shared response. */
     private static final HttpServletResponse UNSUPPORTED = (HttpServletResponse) Proxy.newProxyInstance(
             HttpServletResponse.class.getClassLoader(),
             new Class<?>[] {HttpServletResponse.class},

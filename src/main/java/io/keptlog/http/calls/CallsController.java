@@ -41,7 +41,7 @@ class CallsController {
     /** Claims that wait seldom end together. */
     private static final Duration LINGER_BESIDE_WAITS = Duration.ofMillis(2);
 
-    /** It is made after the controllers. */
+    /** A supplier, because Spring creates the dispatcher after the controllers. */
     private final Supplier<CallDispatcher> dispatcher;
 
     private final HttpSettings settings;
