@@ -7,8 +7,8 @@ import io.keptlog.model.server.SimulatedServer;
 import io.keptlog.storage.file.SimulatedFiles;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.function.Function;
 import java.util.stream.Stream;
@@ -186,15 +186,20 @@ final class Disturbances {
             Path file = whichFile.apply(
                     segments.keySet().stream().filter(path -> segments.get(path).contains(name)));
             model.trace.note(name + " is damaged in " + directory.relativize(file));
+            Map<String, Integer> before = countNames(node, file.getParent());
             node.machine.write(file, segments.get(file).indexOf(name), new byte[] {'!'});
-            repair(topic, file.getParent(), cut);
+            repair(topic, file.getParent(), before, cut);
         });
         node.start();
         resolveReports(model);
         return chosen.isPresent();
     }
 
-    private static void repair(Topic topic, Path log, boolean mustCut) {
+    private static Map<String, Integer> countNames(SimulatedServer node, Path log) {
+        return Space.countNames(node.machine.segments(log).values());
+    }
+
+    private static void repair(Topic topic, Path log, Map<String, Integer> before, boolean mustCut) {
         SimulatedServer node = topic.model.node();
         int id = Integer.parseInt(log.getFileName().toString());
         String partition = topic.model.stream.replace("/streams/", "") + "/" + topic.name + "/" + id;
@@ -206,10 +211,11 @@ final class Disturbances {
         Rule.SERVER_WORKS.require(output.exitCode() == 0, "repair has refused: %s", output.text());
         // The end of a log is discarded by the command, which says so.
         boolean cut = id < FIRST_CARRY_LOG && output.text().contains("lost offsets are given to new messages");
-        Set<String> left = Space.names(node.machine.segments(log).values());
+        Map<String, Integer> left = countNames(node, log);
+        // A log can have a message several times. It is spared only if the repair has left all of them.
         topic.messages()
                 .filter(message -> message.mayBeIn(id % FIRST_CARRY_LOG)
-                        && (message.copy || message.addressedAppends > 0 || !left.contains(message.name)))
+                        && left.getOrDefault(message.name, 0) < before.getOrDefault(message.name, 1))
                 .forEach(message -> {
                     message.stored = false;
                     message.jobs().forEach(job -> {

@@ -44,6 +44,37 @@ class MoveTaskHistoriesTest extends WrittenHistory {
     }
 
     @Test
+    void aRepairThatSparesAReturnedFifoJobLeavesItToRun() {
+        Group source = queue("t1.fifo");
+        Message job = moveBack(source);
+
+        damage(send(source.topic, "b", 0), true);
+
+        assertThat(work(source)).containsExactly(job);
+    }
+
+    @Test
+    void aResetToATimeAfterItsFirstSendReplaysAReturnedFifoJob() {
+        Group source = queue("t1.fifo");
+        Message job = moveBack(source);
+        assertThat(work(source)).containsExactly(job);
+
+        Resets.back(source, job.latestMillis + 1);
+
+        assertThat(work(source)).containsExactly(job);
+    }
+
+    /** Lets a job die in the FIFO queue, and has a move task replace it by a new message. */
+    private Message moveBack(Group source) {
+        Group queue = queue("t0.fifo");
+        redrive(source, queue);
+        Message job = send(source.topic);
+        failAll(source);
+        assertThat(MoveTask.start(queue, null, false).finish()).isEqualTo("COMPLETED");
+        return job;
+    }
+
+    @Test
     void aJobThatAResetHasRunAgainDoesNotReturnWithItsLetter() {
         Group queue = queue("t0");
         Group source = queue("t1");

@@ -10,7 +10,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeSet;
+import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -33,16 +33,20 @@ final class Space {
 
     /** Compression may hide some. */
     static Set<String> names(Collection<String> segments) {
-        var names = new TreeSet<String>();
+        return countNames(segments).keySet();
+    }
+
+    static Map<String, Integer> countNames(Collection<String> segments) {
+        var counts = new TreeMap<String, Integer>();
         for (String segment : segments) {
             Matcher matcher = NAME.matcher(segment);
             for (int at = segment.indexOf("<m"); at >= 0; at = segment.indexOf("<m", at + 1)) {
                 if (matcher.region(at, segment.length()).lookingAt()) {
-                    names.add(matcher.group());
+                    counts.merge(matcher.group(), 1, Integer::sum);
                 }
             }
         }
-        return names;
+        return counts;
     }
 
     private static Set<String> onDisk(Topic topic) {
