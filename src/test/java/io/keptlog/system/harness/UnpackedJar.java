@@ -3,6 +3,7 @@ package io.keptlog.system.harness;
 
 import io.keptlog.access.Pbkdf2Passwords;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.lang.management.ManagementFactory;
 import java.nio.channels.FileChannel;
@@ -13,6 +14,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import java.util.zip.CRC32C;
+import java.util.zip.CheckedInputStream;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
@@ -97,7 +100,13 @@ public final class UnpackedJar {
 
         Path directory = packed.resolveSibling("system-tests").resolve("app-" + training.replace(' ', '-'));
         Path done = directory.resolve("done");
-        if (done.toFile().lastModified() <= packed.toFile().lastModified()) {
+        if (done.toFile().lastModified() > packed.toFile().lastModified()) {
+            return directory;
+        }
+        // Each build writes the jar again, also when nothing has changed.
+        String checksum = checksum(packed);
+        if (!Files.exists(done) || !Files.readString(done).equals(checksum)) {
+            Files.deleteIfExists(done);
             Shell.run(
                     ServerProcess.java(),
                     "-XX:TieredStopAtLevel=1",
@@ -111,9 +120,16 @@ public final class UnpackedJar {
             if (!training.startsWith(UNTRAINED)) {
                 train(directory, training);
             }
-            Files.writeString(done, training);
         }
+        Files.writeString(done, checksum);
         return directory;
+    }
+
+    private static String checksum(Path file) throws IOException {
+        try (var in = new CheckedInputStream(Files.newInputStream(file), new CRC32C())) {
+            return in.transferTo(OutputStream.nullOutputStream()) + " "
+                    + in.getChecksum().getValue();
+        }
     }
 
     private static void train(Path directory, String training) {
