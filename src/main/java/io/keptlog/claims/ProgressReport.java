@@ -5,6 +5,7 @@ import io.keptlog.domain.claims.JobCounts;
 import io.keptlog.domain.claims.Progress;
 import io.keptlog.domain.claims.QueueCounts;
 import io.keptlog.storage.PartitionLog.LogStatus;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
@@ -15,6 +16,8 @@ final class ProgressReport {
     private static final int LISTED_MAX = 10;
     /** Jobs are handed out by offset, so the search for the one that has waited longest ends after this many. */
     private static final int AGED_MAX = 2 * Page.JOBS_MAX;
+    /** The jobs that make up the lag and its age. No job is in both. */
+    private static final List<JobCategory> LAG = List.of(JobCategory.DUE, JobCategory.REDRIVEN);
 
     private ProgressReport() {}
 
@@ -39,16 +42,14 @@ final class ProgressReport {
         long unseenFrom = Math.max(Math.max(log.firstOffset(), state.start().offset()), window.endOffset());
         long unseen = Math.max(0, log.visibleEnd() - unseenFrom);
         long delayed = intake.restIsDelayed() ? unseen + window.count(JobCategory.UNREAD) : 0;
-        Job oldest = window.next(JobCategory.DUE, firstOffset);
+        Job oldest = LAG.stream()
+                .map(category -> window.next(category, firstOffset))
+                .filter(Objects::nonNull)
+                .min(Comparator.comparingLong(job -> job.offset))
+                .orElse(null);
         return new Progress(
                 window.startOffset(),
-                Math.max(
-                        0,
-                        window.count(JobCategory.DUE)
-                                + window.count(JobCategory.REDRIVEN)
-                                + unseen
-                                + early.due()
-                                - delayed),
+                Math.max(0, LAG.stream().mapToLong(window::count).sum() + unseen + early.due() - delayed),
                 state.claims.openCount() + window.count(JobCategory.RECEIVED),
                 window.count(JobCategory.RUNNING),
                 window.count(JobCategory.RETRYING),

@@ -183,6 +183,20 @@ class QueueTest {
     }
 
     @Test
+    void aRetriedDeadLetterCountsForTheAgeOfTheLag() {
+        start(false, "maxDeliveries", 1, "deadLetterTopic", TestOptions.DEAD_LETTERS);
+        node.produce("a");
+        queue.receive(1, 0);
+        assertThat(queue.receive(1, 0).isEmpty()).isTrue();
+        assertThat(node.progress().oldestDue()).isOne();
+
+        assertThat(node.decide(Action.RETRY, ClaimsNode.all(JobState.DEAD))).isOne();
+        assertThat(node.progress().oldestDue()).isZero();
+        node.produce("b");
+        assertThat(node.progress().oldestDue()).isZero();
+    }
+
+    @Test
     void deadLettersOutliveTheirNotices() {
         start(false, "maxDeliveries", 1, "deadLetterTopic", TestOptions.DEAD_LETTERS);
         node.produce(new String[250]);

@@ -171,6 +171,7 @@ class StuckJobsHistoriesTest extends WrittenHistory {
         assertThat(show(group).path("attention")).isEmpty();
         idle("2m");
         assertThat(show(group).at("/attention/0/reason").asString("")).isEqualTo("no_worker");
+        assertThat(show(group).path("lag_seconds").asDouble()).isGreaterThanOrEqualTo(120);
     }
 
     @Test

@@ -258,7 +258,8 @@ public final class PartitionLags {
             var lag = new Lag(
                     messages,
                     storedOffset == null ? 1 : 0,
-                    ageMillis,
+                    // The ready jobs are part of the lag, and a wrong date may hide the age of its first job.
+                    messages == 0 ? ageMillis : Math.max(ageMillis, readyAgeMillis),
                     claims == null ? 0 : claims.openClaims(),
                     claims == null ? 0 : claims.claimed(),
                     claims == null ? 0 : claims.retrying(),
