@@ -21,7 +21,7 @@ public interface RecoveryReports {
     /** Oldest first. */
     List<RecoveryReport> list();
 
-    /** Changes after a report was added; in a cluster, only at a later call. Unlike {@link #list}, it never waits. */
+    /** Changes after a report was added; in a cluster, a moment later. Unlike {@link #list}, it never waits. */
     default long version() {
         return list().size();
     }

@@ -11,6 +11,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -32,6 +33,7 @@ public final class ClusterReports implements RecoveryReports {
     private final ClusterMetadata metadata;
     private final Supplier<RestoredEnds> restoredEnds;
 
+    private final AtomicLong announcedChanges = new AtomicLong();
     private volatile long version = -1;
     private CompletableFuture<Void> versionRead = CompletableFuture.completedFuture(null);
     private Deadline nextVersionRead = Deadline.inMillis(0);
@@ -39,6 +41,11 @@ public final class ClusterReports implements RecoveryReports {
     public ClusterReports(ClusterMetadata metadata) {
         this.metadata = metadata;
         this.restoredEnds = Suppliers.memoize(() -> RestoredEnds.read(metadata));
+        metadata.onChange(path -> {
+            if (path.equals(PATH)) {
+                announcedChanges.incrementAndGet();
+            }
+        });
     }
 
     /** They are read once, because they do not change while brokers run. */
@@ -93,7 +100,10 @@ public final class ClusterReports implements RecoveryReports {
         return kept().stream().map(KeptReport::report).toList();
     }
 
-    /** Any broker may add a report, so this starts a read in the background. After a failed read, a later call tries again. */
+    /**
+     * Any broker may add a report. The store announces that at once, except while its connection is lost, so this also
+     * starts a read in the background. After a failed read, a later call tries again.
+     */
     @Override
     public synchronized long version() {
         if (versionRead.isDone() && nextVersionRead.passed()) {
@@ -103,7 +113,7 @@ public final class ClusterReports implements RecoveryReports {
                     .thenAccept(found ->
                             found.ifPresent(value -> version = value.getStat().getVersion()));
         }
-        return version;
+        return version + announcedChanges.get();
     }
 
     @Override
