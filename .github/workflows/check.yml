@@ -27,6 +27,8 @@ jobs:
       - name: Install Java and Maven
         # The libraries are tried on the older Java, which Maven runs on. The server's build finds the JDK 25.
         run: |
+          # Debian 13 has no php-codesniffer, so it comes from Debian 12. For all other packages, apt takes the newer version.
+          sed -i '0,/^Suites: .*/s//& bookworm/' /etc/apt/sources.list.d/debian.sources
           apt-get update -qq
           apt-get install -y -qq --no-install-recommends bzip2 ca-certificates git maven openjdk-21-jdk-headless openjdk-25-jdk-headless procps unzip zstd
           echo "JAVA_HOME=/usr/lib/jvm/java-21-openjdk-$(dpkg --print-architecture)" >> "$GITHUB_ENV"

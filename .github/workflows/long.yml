@@ -34,10 +34,11 @@ jobs:
     uses: ./.github/workflows/check.yml
     with:
       name: long-${{ matrix.part }}
-      # Several of these scripts start the server with the Java of JAVA_HOME.
+      # Several of these scripts start the server with the Java of JAVA_HOME. Debian's Rust is too old for Iggy's client.
       command: >-
         .ci/install debian senders s3 && checks/sqs.py install &&
-        apt-get install -y -qq --no-install-recommends adduser cargo &&
+        apt-get install -y -qq --no-install-recommends adduser rustup &&
+        if [ ${{ matrix.part }} = iggy ]; then rustup set profile minimal && rustup default stable; fi &&
         JAVA_HOME="${JAVA_HOME/java-21/java-25}" checks/long.sh ${{ matrix.part }}
       minutes: 330
 
