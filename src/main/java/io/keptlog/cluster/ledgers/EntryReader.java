@@ -118,6 +118,15 @@ final class EntryReader implements AutoCloseable {
         return failure.code() == ErrorCode.PARTITION_DAMAGED;
     }
 
+    /** Whether an entry is damaged, or has only bad copies while a bookie is away. Other entries may well be readable. */
+    static boolean hasNoGoodCopyNow(KeptlogException failure) {
+        return isDamage(failure) || failure.getCause() instanceof OnlyBadCopiesAnswer;
+    }
+
+    private static final class OnlyBadCopiesAnswer extends Exception {
+        private static final long serialVersionUID = 1;
+    }
+
     StoredFrame one(long ledgerId, long entryId, Deadline deadline) {
         StoredFrame early = readAhead.remove(new EntryPosition(ledgerId, entryId));
         if (early != null) {
@@ -230,9 +239,14 @@ final class EntryReader implements AutoCloseable {
                                 entry + " is damaged: all of its bookies have answered, and none has a good copy."
                                         + " To give up its messages, run 'keptlog cluster repair' with --accept-loss.",
                                 cause)
-                        : ClusterErrors.unavailable(
+                        : new KeptlogException(
+                                ErrorCode.QUORUM_UNAVAILABLE,
                                 entry + " has no good copy on the bookies that answer; there may be one on "
-                                        + String.join(", ", silent) + ".");
+                                        + String.join(", ", silent) + ".",
+                                null,
+                                1,
+                                Map.of(),
+                                new OnlyBadCopiesAnswer());
             }
         }
         return ClusterErrors.unavailable(

@@ -230,7 +230,7 @@ final class LedgerReader implements AutoCloseable {
         try {
             return firstOffset(deadline);
         } catch (KeptlogException e) {
-            if (!EntryReader.isDamage(e)) {
+            if (!EntryReader.hasNoGoodCopyNow(e)) {
                 throw e;
             }
             return 0;
@@ -244,7 +244,8 @@ final class LedgerReader implements AutoCloseable {
     }
 
     /**
-     * Returns fewer messages than it could if they would take too much memory, and ends before damage.
+     * Returns fewer messages than it could if they would take too much memory, and ends before an entry that cannot be
+     * read. The read that begins there gets the error.
      *
      * @param why the reason for the gap, if the read starts before {@code firstOffset}
      * @throws KeptlogException SERVER_BUSY: there is no memory for a single message
@@ -262,7 +263,7 @@ final class LedgerReader implements AutoCloseable {
         try {
             fill(slice, visibleEnd);
         } catch (RuntimeException e) {
-            if (slice.isEmpty() || !(e instanceof KeptlogException failure && EntryReader.isDamage(failure))) {
+            if (slice.isEmpty() || !(e instanceof KeptlogException)) {
                 slice.release();
                 throw e;
             }

@@ -85,7 +85,7 @@ final class OffsetLocator {
         try {
             return start(ledgerId, count, deadline);
         } catch (KeptlogException e) {
-            if (!EntryReader.isDamage(e)) {
+            if (!EntryReader.hasNoGoodCopyNow(e)) {
                 throw e;
             }
             StoredFrame frame = entries.nextIntact(ledgerId, 1, count, deadline);

@@ -110,7 +110,7 @@ final class SurvivingEntries {
             try {
                 return next(ledgerId, entryId + skipped, count, deadline);
             } catch (KeptlogException e) {
-                if (!EntryReader.isDamage(e)) {
+                if (!EntryReader.hasNoGoodCopyNow(e)) {
                     throw e;
                 }
             }

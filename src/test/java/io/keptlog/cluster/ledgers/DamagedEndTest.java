@@ -21,6 +21,7 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.RecoveryReport;
+import io.keptlog.domain.message.Slice;
 import io.keptlog.storage.IdempotentAppendContract;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -48,6 +49,8 @@ class DamagedEndTest {
     /** Partition → its entry that is bad in all copies, and given up before a bookie goes away. */
     private static final Map<String, Integer> GIVEN_UP =
             Map.of("first", 0, "inner", 2, "marked end", LAST, "unmarked end", LAST);
+    /** Partition → its entry whose only good copy is on the bookie that goes away. */
+    private static final Map<String, Integer> AWAY = Map.of("away first", 0, "away inner", 2);
     /** Seen from an entry's ledger ID, which a bookie checks itself. */
     private static final int ENTRY_ID_BYTES = 8;
 
@@ -108,6 +111,7 @@ class DamagedEndTest {
                 var former = new LedgerFixture(cluster)) {
             List.of("one", "header", "two", "marked", "unmarked").forEach(name -> send(former, cluster, name));
             GIVEN_UP.keySet().forEach(name -> send(former, cluster, name));
+            AWAY.keySet().forEach(name -> send(former, cluster, name));
             cluster.bookies().forEach(LocalBookie::close);
             damageHeader(cluster.directory(0), "header");
             LocalCluster.flipBit(cluster.directory(0), last("one"));
@@ -122,6 +126,11 @@ class DamagedEndTest {
             }
             for (int bookie = 0; bookie < 2; bookie++) {
                 LocalCluster.flipBit(cluster.directory(bookie), last("two"));
+                for (Map.Entry<String, Integer> bad : AWAY.entrySet()) {
+                    LocalCluster.flipBit(
+                            cluster.directory(bookie),
+                            messages(bad.getKey(), SENT).get(bad.getValue()));
+                }
                 cluster.restart(bookie);
             }
 
@@ -138,10 +147,13 @@ class DamagedEndTest {
                         .hasMessageContaining("the partition waits");
                 assertAll(GIVEN_UP.entrySet().stream()
                         .map(bad -> () -> assertGoesOnWithoutTheThirdBookie(next, bad.getKey(), bad.getValue())));
+                assertAll(AWAY.entrySet().stream()
+                        .map(bad -> () -> assertOnlyThisEntryWaits(next, bad.getKey(), bad.getValue())));
 
                 cluster.restart(2);
                 next.awaitWritableBookies(3);
                 Awaitility.await().ignoreExceptions().untilAsserted(() -> assertHasAll(next, "two"));
+                AWAY.keySet().forEach(name -> assertHasAll(next, name));
                 assertThat(new ClusterReports(next.metadata).list())
                         .extracting(RecoveryReport::incarnation)
                         .containsExactlyInAnyOrderElementsOf(GIVEN_UP.keySet().stream()
@@ -260,6 +272,24 @@ class DamagedEndTest {
     private void assertHasAll(LedgerFixture broker, String name) {
         try (LedgerLog log = broker.reopen(specs.get(name), POLICY)) {
             assertThat(readAll(log, 0)).isEqualTo(messages(name, SENT));
+        }
+    }
+
+    private void assertOnlyThisEntryWaits(LedgerFixture broker, String name, int entry) {
+        for (int from = 0; from < SENT; from++) {
+            long offset = from;
+            // A new owner knows no positions, and has to search.
+            try (LedgerLog log = broker.reopen(specs.get(name), POLICY)) {
+                if (offset == entry) {
+                    refused(ErrorCode.QUORUM_UNAVAILABLE, () -> log.read(offset, SENT, 1 << 20, Visibility.TOPIC));
+                    continue;
+                }
+                try (Slice slice = log.read(offset, SENT, 1 << 20, Visibility.TOPIC)) {
+                    assertThat(slice.gap()).isNull();
+                    assertThat(slice.startOffset()).isEqualTo(offset);
+                    assertThat(slice.nextOffset()).isBetween(offset + 1, (long) (offset < entry ? entry : SENT));
+                }
+            }
         }
     }
 
