@@ -23,7 +23,7 @@ public final class ClusterView {
      * The partitions of one broker, counted by {@link SecondCopy}. Brokers exchange this as JSON, so its names must not change.
      *
      * @param bookies the live ones, for which the counts hold
-     * @param unfit the findings of its {@link Fitness}; a broker of 0.4.0 sends none
+     * @param unfit the findings of its {@link Fitness}, and why it cannot open some partitions; a broker of 0.4.0 sends none
      * @param findings a broker of 0.4.0 sends none
      */
     public record BrokerCopies(

@@ -23,6 +23,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeoutException;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -261,6 +262,14 @@ public final class PartitionOwnership {
     Map<PartitionSpec, String> damaged() {
         damaged.keySet().removeIf(spec -> !exists(spec));
         return Map.copyOf(damaged);
+    }
+
+    /** As {@link #damaged}, in sentences, and without the partitions that another broker has taken since. */
+    public Stream<String> whyNotOpened() {
+        return damaged().entrySet().stream()
+                .filter(one -> locked.containsKey(PartitionStorage.name(one.getKey())))
+                .map(one -> "Partition " + one.getKey().ref() + " cannot be opened. " + one.getValue())
+                .sorted();
     }
 
     /** Whether this incarnation of the partition is in the catalog, as far as this broker knows. */

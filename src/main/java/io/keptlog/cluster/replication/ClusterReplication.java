@@ -66,6 +66,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -76,6 +77,7 @@ public final class ClusterReplication implements Replication {
     private static final int LOOKUP_MILLIS = 5_000;
     private static final int AUDIT_RESULT_MILLIS = 2_000;
     private static final int FIRST_ANSWER_MILLIS = 1_000;
+    private static final int UNOPENED_NAMED_MAX = 3;
     private static final int BAD_PARTITIONS_LISTED_MAX = 10;
     private static final Duration OWNERS_END_LEDGERS = Duration.ofMinutes(1);
     private static final Duration REMOVAL_TURN = Duration.ofSeconds(10);
@@ -355,7 +357,10 @@ public final class ClusterReplication implements Replication {
                 live,
                 Collections.frequency(found, SecondCopy.PRESENT),
                 Collections.frequency(found, SecondCopy.MISSING),
-                logs.fitness().findings().stream().map(Finding::text).toList(),
+                Stream.concat(
+                                logs.fitness().findings().stream().map(Finding::text),
+                                ownership.whyNotOpened().limit(UNOPENED_NAMED_MAX))
+                        .toList(),
                 findings(live));
     }
 

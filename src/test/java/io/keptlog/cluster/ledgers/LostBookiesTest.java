@@ -126,6 +126,9 @@ class LostBookiesTest {
                             .status());
                     assertThat(broker.logs().faults())
                             .anyMatch(f -> f.toString().contains("partition " + damaged.ref()));
+                    assertThat(broker.replication().secondCopies().unfit())
+                            .anyMatch(
+                                    reason -> reason.startsWith("Partition " + damaged.ref() + " cannot be opened. "));
                 }
                 assertThat(broker.replication().of(listGone.ref(), 0, 10).ledgers())
                         .isEmpty();
