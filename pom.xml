@@ -28,6 +28,7 @@
     <project.build.outputTimestamp>2026-12-26T00:00:00Z</project.build.outputTimestamp>
     <!-- Newer than that of Spring Boot. Jackson stays on the lines with long-term support, for which Spring Boot is built. -->
     <grpc-java.version>1.86.0</grpc-java.version>
+    <jackson-bom.version>3.1.10</jackson-bom.version>
     <springdoc.version>3.2.0</springdoc.version>
     <archunit.version>1.5.1</archunit.version>
     <error-prone.version>2.42.0</error-prone.version>

@@ -47,7 +47,7 @@
     <project.build.outputTimestamp>2026-12-26T00:00:00Z</project.build.outputTimestamp>
     <!-- The same versions and checks as in the server's pom.xml, which compiles keptlog-client too. -->
     <httpcore5.version>5.4.4</httpcore5.version>
-    <jackson.version>3.1.9</jackson.version>
+    <jackson.version>3.1.10</jackson.version>
     <jspecify.version>1.0.1</jspecify.version>
     <lz4.version>1.16.0</lz4.version>
     <zstd.version>1.6.0-3</zstd.version>
