@@ -12,6 +12,8 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 PATH="$PATH:/usr/local/go/bin"
 export AWS_EC2_METADATA_DISABLED=true
+# A test or a check that lacks a tool fails, instead of skipping itself.
+export FAIL_ON_SKIP=true
 
 maven=(mvn -B -ntp)
 no_unit_tests=(-Dtest=NoSuch -Dsurefire.failIfNoSpecifiedTests=false)
