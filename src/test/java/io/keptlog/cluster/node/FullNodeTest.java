@@ -18,7 +18,6 @@ import io.keptlog.system.harness.LoopDisk;
 import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Map;
 import org.apache.zookeeper.util.ServiceUtils;
 import org.junit.jupiter.api.Tag;
@@ -72,21 +71,18 @@ class FullNodeTest {
                     nodes.disk(0), Files.createDirectory(disk.mountPoint().resolve("data")));
             nodes.start(0, 1, 2);
 
-            var fillers = new ArrayList<Path>();
             Await.until("the node gives up", PATIENCE, () -> {
-                fillers.add(disk.fill());
+                disk.fill();
                 return nodes.failures.containsKey(0);
             });
             assertThat(nodes.failures.get(0)).contains("The disk of " + nodes.disk(0), "is full. Make room");
             nodes.stop(0);
-            fillers.add(disk.fill());
+            Path filler = disk.fill();
             assertThatThrownBy(() -> nodes.start(0))
                     .hasMessageContaining("is full. Make room")
                     .hasMessageNotContaining("empty");
 
-            for (Path filler : fillers) {
-                Files.deleteIfExists(filler);
-            }
+            Files.delete(filler);
             nodes.failures.clear();
             nodes.start(0);
             assertThat(nodes.failures).isEmpty();

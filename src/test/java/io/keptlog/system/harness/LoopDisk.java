@@ -8,6 +8,7 @@ import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 
 /**
@@ -104,9 +105,10 @@ public final class LoopDisk implements AutoCloseable {
 
     /** A file that takes all the space that is left. Deleting it gives the space back. */
     public Path fill() {
-        Path filler = mountPoint.resolve("filler-" + System.nanoTime());
+        // A full disk may have no room for another file.
+        Path filler = mountPoint.resolve("filler");
         byte[] block = new byte[1 << 20];
-        try (OutputStream out = Files.newOutputStream(filler)) {
+        try (OutputStream out = Files.newOutputStream(filler, StandardOpenOption.CREATE, StandardOpenOption.APPEND)) {
             for (int size = block.length; size > 0; ) {
                 try {
                     out.write(block, 0, size);
