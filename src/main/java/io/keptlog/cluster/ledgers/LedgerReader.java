@@ -63,6 +63,14 @@ final class LedgerReader implements AutoCloseable {
         }
     }
 
+    private enum Purpose {
+        /** The next read goes on where this one ends. */
+        READER,
+        /** Steps over damaged entries, and reports no gap for them. */
+        REPLAY,
+        OTHER
+    }
+
     /** Learns of lost entries before the reader that has found them does. */
     interface GapListener {
         void lost(long fromOffset, long toOffset);
@@ -296,7 +304,7 @@ final class LedgerReader implements AutoCloseable {
             if (near != null) {
                 slice.add(near);
             } else {
-                long reached = scan(slice.nextOffset(), visibleEnd, true, deadline, frame -> {
+                long reached = scan(slice.nextOffset(), visibleEnd, Purpose.READER, deadline, frame -> {
                     if (frame.baseOffset() < visibleEnd) {
                         slice.add(frame);
                     }
@@ -356,11 +364,14 @@ final class LedgerReader implements AutoCloseable {
         return found;
     }
 
-    /** Passes on every confirmed frame between two offsets, in order. */
+    /**
+     * Passes on every confirmed frame between two offsets, in order. Those that are bad in all copies are left out,
+     * because they must not keep the partition from opening. While a bookie may still have a good copy, this fails.
+     */
     void replay(long fromOffset, long endOffset, Deadline deadline, Consumer<StoredFrame> each) {
         long next = fromOffset;
         while (next < endOffset) {
-            next = scan(next, endOffset, deadline, frame -> {
+            next = scan(next, endOffset, Purpose.REPLAY, deadline, frame -> {
                 each.accept(frame);
                 return Math.max(1, REPLAY_READ_BYTES / frame.lengthBytes());
             });
@@ -374,39 +385,52 @@ final class LedgerReader implements AutoCloseable {
      * @return where the last frame ended, or the end offset if there was none
      */
     private long scan(long fromOffset, long endOffset, Deadline deadline, ToLongFunction<StoredFrame> each) {
-        return scan(fromOffset, endOffset, false, deadline, each);
+        return scan(fromOffset, endOffset, Purpose.OTHER, deadline, each);
     }
 
     private long scan(
-            long fromOffset, long endOffset, boolean forReader, Deadline deadline, ToLongFunction<StoredFrame> each) {
+            long fromOffset, long endOffset, Purpose purpose, Deadline deadline, ToLongFunction<StoredFrame> each) {
         NavigableMap<Long, Long> ledgers = entries();
         EntryPosition start =
                 ledgers.isEmpty() ? EntryPosition.NONE : locator.atOrBefore(fromOffset, ledgers, deadline);
         long next = fromOffset;
         long previousEnd = fromOffset;
         boolean afterLostEntries = false;
+        boolean afterDamage = false;
         long first = start.entryId();
         long step = 1;
         for (Map.Entry<Long, Long> ledger :
                 ledgers.tailMap(start.ledgerId(), true).entrySet()) {
             long count = ledger.getValue();
             while (first < count) {
-                List<StoredFrame> frames =
-                        surviving.range(ledger.getKey(), first, Math.min(count, first + step) - 1, count, deadline);
+                List<StoredFrame> frames;
+                try {
+                    frames =
+                            surviving.range(ledger.getKey(), first, Math.min(count, first + step) - 1, count, deadline);
+                } catch (KeptlogException e) {
+                    if (purpose != Purpose.REPLAY || !EntryReader.isDamage(e)) {
+                        throw e;
+                    }
+                    afterDamage = true;
+                    first++;
+                    step = 1;
+                    continue;
+                }
                 afterLostEntries |=
                         frames.isEmpty() || frames.getFirst().position().entryId() > first;
                 for (StoredFrame frame : frames) {
-                    if (frame.baseOffset() > next && !frame.header().afterGap()) {
+                    if (frame.baseOffset() > next && !frame.header().afterGap() && !afterDamage) {
                         requireLost(afterLostEntries, previousEnd, frame.baseOffset());
                     }
                     afterLostEntries = false;
+                    afterDamage = false;
                     previousEnd = frame.endOffset();
                     if (frame.endOffset() > next) {
                         locator.seen(frame);
                         next = frame.endOffset();
                         long wanted = each.applyAsLong(frame);
                         if (wanted == 0 || next >= endOffset) {
-                            if (forReader) {
+                            if (purpose == Purpose.READER) {
                                 prepareNextRead(frame, frames);
                             }
                             return next;
@@ -421,7 +445,7 @@ final class LedgerReader implements AutoCloseable {
         if (next > fromOffset) {
             return next;
         }
-        if (endOffset > gapEnd) {
+        if (endOffset > gapEnd && !afterDamage) {
             requireLost(afterLostEntries, previousEnd, endOffset);
         }
         return endOffset;

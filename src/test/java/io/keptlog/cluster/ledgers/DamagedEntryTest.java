@@ -13,7 +13,11 @@ import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
+import io.keptlog.domain.message.IdempotencyKey;
 import io.keptlog.domain.message.Slice;
+import io.keptlog.storage.PartitionLog.Appended;
+import io.keptlog.storage.TestBatches;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.EnumMap;
@@ -27,7 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Entries are bad on all their bookies. Each partition has two ledgers of ten entries, with one message each. */
+/** Entries are bad on all their bookies. Each partition has two ledgers of ten entries, with one message each. These have idempotency keys, so an opening reads them all. */
 @Tag("long")
 class DamagedEntryTest {
     private static final QuorumPolicy POLICY = QuorumPolicy.DEFAULT;
@@ -74,7 +78,7 @@ class DamagedEntryTest {
                     if (offset == PER_LEDGER) {
                         log.sealActive(soon());
                     }
-                    append(log, one.message(offset));
+                    send(log, one, offset);
                 }
                 log.saveHighWaterMark(null);
                 LEDGERS.put(one, List.copyOf(log.entries().keySet()));
@@ -109,6 +113,10 @@ class DamagedEntryTest {
                 }
             }
             refused(ErrorCode.PARTITION_DAMAGED, () -> log.read(firstBad, 1, 1 << 20, Visibility.TOPIC));
+            assertThat(intact)
+                    .as("repeats are known")
+                    .allMatch(offset -> send(log, one, offset).baseOffset() == offset);
+            assertThat(reportedOffsets(one)).isEmpty();
 
             List<AcceptedLosses.Run> runs = one.offsets.stream()
                     .map(offset -> new AcceptedLosses.Run(
@@ -124,15 +132,24 @@ class DamagedEntryTest {
             assertThat(append(log, "new").baseOffset()).isEqualTo(SENT);
             assertThat(offsets(log)).startsWith(intact.toArray(Long[]::new)).hasSize(intact.size() + 1);
         }
-        assertThat(new ClusterReports(broker.metadata)
-                        .list().stream()
-                                .filter(report -> report.incarnation() == one.spec.incarnation())
-                                .flatMap(report -> LongStream.range(report.fromOffset(), report.toOffset())
-                                        .boxed()))
-                .containsExactlyInAnyOrderElementsOf(one.offsets);
+        assertThat(reportedOffsets(one)).containsExactlyInAnyOrderElementsOf(one.offsets);
 
         broker.storage.delete(one.spec);
         assertThat(broker.client.acceptedLosses().of(one.spec)).isEmpty();
+    }
+
+    private static Appended send(LedgerLog log, Damage one, long offset) {
+        byte[] record = TestBatches.record(1, one.message(offset).getBytes(StandardCharsets.UTF_8));
+        return log.append(TestBatches.batch(List.of(record)).once(new IdempotencyKey(offset + 1, 2, 3, 3_600)), soon());
+    }
+
+    private static List<Long> reportedOffsets(Damage one) {
+        return new ClusterReports(broker.metadata)
+                .list().stream()
+                        .filter(report -> report.incarnation() == one.spec.incarnation())
+                        .flatMap(report -> LongStream.range(report.fromOffset(), report.toOffset())
+                                .boxed())
+                        .toList();
     }
 
     /** Those of all messages that a reader gets. */
