@@ -24,7 +24,11 @@ try() {
     env "$@" || { echo "-- Failed: $*"; code=1; }
 }
 
-part_tests() { try "${maven[@]}" -Pci verify -Dincluded.tags=release -Dexcluded.tags=never; }
+part_tests() {
+    local release=(-Pci -Dincluded.tags=release -Dexcluded.tags=never)
+    try "${maven[@]}" "${release[@]}" test
+    try "${maven[@]}" "${release[@]}" verify "${no_unit_tests[@]}"
+}
 part_soak() { try "${maven[@]}" -Pci verify "${no_unit_tests[@]}" -Dit.test=SoakIT -Dsoak.seconds=$((minutes * 20)); }
 part_central() { try checks/central.sh; }
 part_mixed() { try bench/scale.sh -Dit.test=MixedRunIT -Dmixed.minutes=$((minutes * 2)); }
