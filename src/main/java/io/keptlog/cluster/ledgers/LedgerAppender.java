@@ -35,6 +35,7 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 import org.apache.bookkeeper.mledger.AsyncCallbacks.AddEntryCallback;
 import org.apache.bookkeeper.mledger.ManagedLedgerException;
@@ -191,6 +192,7 @@ final class LedgerAppender implements AddEntryCallback {
      * Appends a batch and waits for the ack quorum.
      *
      * @param refusal is thrown unless the batch is stored already
+     * @param isLost is asked, without the lock, for the first offset of the batch that has the same idempotency key
      * @param log gives what the result can be awaited on, for the place of a new frame, or null for a duplicate
      * @param stored is called once for a new frame, by one of its writers
      * @throws KeptlogException PRODUCE_TIMEOUT: the batch may be stored; any other: it is not
@@ -199,11 +201,13 @@ final class LedgerAppender implements AddEntryCallback {
             MessageBatch batch,
             @Nullable KeptlogException refusal,
             Deadline deadline,
+            LongPredicate isLost,
             Function<@Nullable EntryPosition, SyncTarget> log,
             Consumer<StoredFrame> stored) {
         MessageBatch wanted = batch;
+        ProducerVerdict lost = null;
         while (true) {
-            Submission submission = submit(wanted, refusal, deadline);
+            Submission submission = submit(wanted, lost, refusal, deadline);
             ProducerVerdict old = submission.old();
             if (old == null) {
                 Answer answer = Objects.requireNonNull(submission.answer());
@@ -217,6 +221,10 @@ final class LedgerAppender implements AddEntryCallback {
                 }
                 long baseOffset = frame.baseOffset() + submission.messagesBefore();
                 return new Appended(baseOffset, baseOffset + wanted.count(), epoch, false, log.apply(frame.position()));
+            }
+            if (batch.idempotencyKey() != null && old.isDuplicate() && isLost.test(old.baseOffset())) {
+                lost = old;
+                continue;
             }
             if (old.isDuplicate()) {
                 return new Appended(old.baseOffset(), old.endOffset(), old.epoch(), true, log.apply(null));
@@ -264,7 +272,9 @@ final class LedgerAppender implements AddEntryCallback {
                 batch.compression());
     }
 
-    private Submission submit(MessageBatch batch, @Nullable KeptlogException refusal, Deadline deadline) {
+    /** @param lost names an original that is gone, so that the batch counts as new unless it was stored again since */
+    private Submission submit(
+            MessageBatch batch, @Nullable ProducerVerdict lost, @Nullable KeptlogException refusal, Deadline deadline) {
         MessageBatch framed = framed(batch);
         // A small batch may share a frame, so it is compressed later, under the lock.
         FrameBody early = CoalescedFrame.accepts(batch) ? null : FrameBody.of(framed);
@@ -294,7 +304,7 @@ final class LedgerAppender implements AddEntryCallback {
                     submittedProducers.checkFence(batch, nowMicros());
                     ProducerVerdict verdict =
                             (key == null ? submittedProducers : confirmedProducers).decide(batch, nowMicros());
-                    if (!verdict.isNew()) {
+                    if (!verdict.isNew() && !verdict.equals(lost)) {
                         requireConfirmed(verdict, deadline);
                         return new Submission(null, 0, verdict);
                     }

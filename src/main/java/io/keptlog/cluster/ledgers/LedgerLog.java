@@ -108,11 +108,22 @@ public final class LedgerLog extends OwnedLog {
                 batch,
                 refusal,
                 deadline,
+                offset -> isLost(offset, deadline),
                 position -> position == null ? this : new ConfirmedAppend(position),
                 frame -> {
                     roller.stored(frame);
                     producers.passed(frame);
                 });
+    }
+
+    /** A message that was deleted is not lost: its idempotency key still holds. */
+    private boolean isLost(long offset, Deadline deadline) {
+        try {
+            boolean gone = offset < firstSurvivingOffset() || reader.isLost(offset, deadline);
+            return gone && offset >= firstOffset();
+        } catch (RuntimeException e) {
+            throw ClusterErrors.afterAppend(e);
+        }
     }
 
     /** It says that nothing was stored, so it is no answer to the repetition of a stored batch. awaitPersisted checks the bookies that have that. */

@@ -213,6 +213,19 @@ final class LedgerReader implements AutoCloseable {
         return find(offset, deadline);
     }
 
+    /** Whether readers get a gap for this confirmed offset. Fails where they would. */
+    boolean isLost(long offset, Deadline deadline) {
+        if (recent.find(offset) != null) {
+            return false;
+        }
+        var nextSurviving = new AtomicLong(Long.MAX_VALUE);
+        long unused = scan(offset, offset + 1, deadline, frame -> {
+            nextSurviving.set(frame.baseOffset());
+            return 0;
+        });
+        return nextSurviving.get() > offset;
+    }
+
     /** The last entry to delete with the messages before an offset. A ledger is deleted only as a whole, so this includes its lost end. */
     EntryPosition lastEntryBefore(long offset, Deadline deadline) {
         EntryPosition last = find(offset - 1, deadline);

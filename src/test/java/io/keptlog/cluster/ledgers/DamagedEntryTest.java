@@ -27,6 +27,7 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -64,6 +65,8 @@ class DamagedEntryTest {
     static Path directory;
 
     private static final Map<Damage, List<Long>> LEDGERS = new EnumMap<>(Damage.class);
+    private static final PartitionSpec SNAPSHOTTED = LedgerFixture.newSpec(Durability.REPLICATED);
+    private static final List<Long> BAD_IN_SNAPSHOT = List.of(0L, 5L);
     private static LocalCluster cluster;
     private static LedgerFixture broker;
 
@@ -85,6 +88,15 @@ class DamagedEntryTest {
             }
             one.offsets.forEach(offset -> texts.add(one.message(offset)));
         }
+        try (LedgerLog log = broker.create(SNAPSHOTTED, POLICY)) {
+            for (int offset = 0; offset < ProducerSnapshots.PRODUCER_SNAPSHOT_EVERY_LEDGERS; offset++) {
+                sendSnapshotted(log, offset);
+                log.sealActive(soon());
+            }
+        }
+        // After so many ledgers, an opening stores a snapshot with all keys.
+        broker.reopen(SNAPSHOTTED, POLICY).close();
+        BAD_IN_SNAPSHOT.forEach(offset -> texts.add(snapshotted(offset)));
         cluster.damage(0, texts.toArray(String[]::new));
         cluster.damage(1, texts.toArray(String[]::new));
         broker.awaitWritableBookies(2);
@@ -138,8 +150,46 @@ class DamagedEntryTest {
         assertThat(broker.client.acceptedLosses().of(one.spec)).isEmpty();
     }
 
+    @Test
+    void theRepeatOfAMessageThatWasGivenUpIsStoredOnce() {
+        var storedAt = new ArrayList<Long>();
+        try (LedgerLog log = broker.reopen(SNAPSHOTTED, POLICY)) {
+            List<Long> ledgers = List.copyOf(log.entries().keySet());
+            List<AcceptedLosses.Run> runs = BAD_IN_SNAPSHOT.stream()
+                    .map(offset -> new AcceptedLosses.Run(ledgers.get(offset.intValue()), 0, 0))
+                    .toList();
+            broker.client.acceptedLosses().add(SNAPSHOTTED, runs, 0);
+
+            for (long offset : BAD_IN_SNAPSHOT) {
+                Appended again = sendSnapshotted(log, offset);
+                assertThat(again.duplicate()).as("offset %d", offset).isFalse();
+                assertThat(sendSnapshotted(log, offset).baseOffset()).isEqualTo(again.baseOffset());
+                storedAt.add(again.baseOffset());
+            }
+            assertThat(sendSnapshotted(log, 6).baseOffset()).isEqualTo(6);
+        }
+        try (LedgerLog log = broker.reopen(SNAPSHOTTED, POLICY)) {
+            assertThat(BAD_IN_SNAPSHOT.stream()
+                            .map(offset -> sendSnapshotted(log, offset).baseOffset()))
+                    .containsExactlyElementsOf(storedAt);
+            assertThat(offsets(log)).containsAll(storedAt);
+        }
+    }
+
+    private static String snapshotted(long offset) {
+        return "<snapshotted " + offset + ">";
+    }
+
+    private static Appended sendSnapshotted(LedgerLog log, long offset) {
+        return send(log, snapshotted(offset), offset);
+    }
+
     private static Appended send(LedgerLog log, Damage one, long offset) {
-        byte[] record = TestBatches.record(1, one.message(offset).getBytes(StandardCharsets.UTF_8));
+        return send(log, one.message(offset), offset);
+    }
+
+    private static Appended send(LedgerLog log, String text, long offset) {
+        byte[] record = TestBatches.record(1, text.getBytes(StandardCharsets.UTF_8));
         return log.append(TestBatches.batch(List.of(record)).once(new IdempotencyKey(offset + 1, 2, 3, 3_600)), soon());
     }
 

@@ -85,8 +85,8 @@ class LedgerAppenderTest {
     }
 
     private FutureTask<Appended> waiting(MessageBatch batch) {
-        var append = new FutureTask<>(
-                () -> appender.append(batch, null, soon(), place -> mock(SyncTarget.class), frame -> {}));
+        var append = new FutureTask<>(() ->
+                appender.append(batch, null, soon(), offset -> false, place -> mock(SyncTarget.class), frame -> {}));
         Thread writer = Thread.ofVirtual().start(append);
         until(
                 "the writer waits",
@@ -165,7 +165,9 @@ class LedgerAppenderTest {
         assertStored(0, 1, first);
         Await.pause(AppendBudget.LATE_MILLIS + 1);
 
-        refused(ErrorCode.SERVER_BUSY, () -> appender.append(batch(1, 10), null, soon(), place -> null, frame -> {}));
+        refused(
+                ErrorCode.SERVER_BUSY,
+                () -> appender.append(batch(1, 10), null, soon(), offset -> false, place -> null, frame -> {}));
 
         held.forEach(ByteBuf::release);
         var second = waiting(batch(1, 10));
