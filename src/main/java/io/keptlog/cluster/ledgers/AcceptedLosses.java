@@ -14,8 +14,8 @@ import tools.jackson.databind.json.JsonMapper;
 
 /**
  * The entries without a good copy that an operator has given up, in one value for each partition. A reader looks here
- * only after a read has failed, so nobody has to tell the owner, and a good copy that turns up is still served by
- * the next one. Thread-safe.
+ * only after a read has failed, and a writer when it repeats an idempotency key. So nobody has to tell the owner, and a
+ * good copy that turns up is still served by the next one. Thread-safe.
  */
 public final class AcceptedLosses {
     private static final String PARENT = ClusterMetadata.ROOT + "/accepted-losses";

@@ -213,10 +213,15 @@ final class LedgerReader implements AutoCloseable {
         return find(offset, deadline);
     }
 
-    /** Whether readers get a gap for this confirmed offset. Fails where they would. */
+    /**
+     * Whether readers get a gap for this confirmed offset, now or when its frame has left the cache. Fails where they
+     * would.
+     */
     boolean isLost(long offset, Deadline deadline) {
-        if (recent.find(offset) != null) {
-            return false;
+        StoredFrame cached = recent.find(offset);
+        if (cached != null) {
+            EntryPosition entry = cached.position();
+            return reader.acceptedLoss(entry.ledgerId(), entry.entryId()).isPresent();
         }
         var nextSurviving = new AtomicLong(Long.MAX_VALUE);
         long unused = scan(offset, offset + 1, deadline, frame -> {

@@ -67,6 +67,8 @@ class DamagedEntryTest {
     private static final Map<Damage, List<Long>> LEDGERS = new EnumMap<>(Damage.class);
     private static final PartitionSpec SNAPSHOTTED = LedgerFixture.newSpec(Durability.REPLICATED);
     private static final List<Long> BAD_IN_SNAPSHOT = List.of(0L, 5L);
+    private static final List<Long> BAD_BUT_CACHED = List.of(1L, 3L);
+    private static LedgerLog stillOpen;
     private static LocalCluster cluster;
     private static LedgerFixture broker;
 
@@ -97,6 +99,9 @@ class DamagedEntryTest {
         // After so many ledgers, an opening stores a snapshot with all keys.
         broker.reopen(SNAPSHOTTED, POLICY).close();
         BAD_IN_SNAPSHOT.forEach(offset -> texts.add(snapshotted(offset)));
+        stillOpen = broker.create(LedgerFixture.newSpec(Durability.REPLICATED), POLICY);
+        LongStream.rangeClosed(0, BAD_BUT_CACHED.getLast()).forEach(offset -> sendCached(stillOpen, offset));
+        BAD_BUT_CACHED.forEach(offset -> texts.add(cached(offset)));
         cluster.damage(0, texts.toArray(String[]::new));
         cluster.damage(1, texts.toArray(String[]::new));
         broker.awaitWritableBookies(2);
@@ -104,6 +109,7 @@ class DamagedEntryTest {
 
     @AfterAll
     static void stop() throws Exception {
+        stillOpen.close();
         broker.close();
         cluster.close();
     }
@@ -174,6 +180,35 @@ class DamagedEntryTest {
                     .containsExactlyElementsOf(storedAt);
             assertThat(offsets(log)).containsAll(storedAt);
         }
+    }
+
+    @Test
+    void theRepeatIsAlsoStoredIfTheOwnerStillHasTheOriginalInMemory() {
+        long ledger = stillOpen.entries().firstKey();
+        List<AcceptedLosses.Run> runs = BAD_BUT_CACHED.stream()
+                .map(offset -> new AcceptedLosses.Run(ledger, offset, offset))
+                .toList();
+        broker.client.acceptedLosses().add(stillOpen.spec(), runs, 0);
+
+        for (long offset : BAD_BUT_CACHED.reversed()) {
+            Appended again = sendCached(stillOpen, offset);
+            assertThat(again.duplicate()).as("offset %d", offset).isFalse();
+            assertThat(sendCached(stillOpen, offset).baseOffset()).isEqualTo(again.baseOffset());
+        }
+        assertThat(sendCached(stillOpen, 2).baseOffset()).isEqualTo(2);
+        stillOpen.close();
+
+        try (LedgerLog log = broker.reopen(stillOpen.spec(), POLICY)) {
+            assertThat(offsets(log)).containsExactly(0L, 2L, 4L, 5L);
+        }
+    }
+
+    private static String cached(long offset) {
+        return "<cached " + offset + ">";
+    }
+
+    private static Appended sendCached(LedgerLog log, long offset) {
+        return send(log, cached(offset), offset);
     }
 
     private static String snapshotted(long offset) {
