@@ -180,10 +180,8 @@ final class EntryReader implements AutoCloseable {
             var frames = new ArrayList<Measured>();
             try (LedgerEntries entries = deadline.get(handle.readUnconfirmedAsync(first, last))) {
                 for (LedgerEntry entry : entries) {
-                    var frame = StoredFrame.parse(
-                            entry.getEntryBytes(), new EntryPosition(ledgerId, entry.getEntryId()), spec.incarnation());
-                    largestFrame = Math.max(largestFrame, frame.lengthBytes());
-                    frames.add(new Measured(frame, entry.getLength()));
+                    var position = new EntryPosition(ledgerId, entry.getEntryId());
+                    frames.add(parse(entry.getEntryBytes(), position, entry.getLength()));
                 }
             }
             return frames;
@@ -204,7 +202,7 @@ final class EntryReader implements AutoCloseable {
             // Otherwise, only these two can be damage. A bookie may also answer "no such entry" for a corrupt copy
             // (https://github.com/apache/bookkeeper/issues/2908).
             if (LedgerClient.isBadCopy(e.getCause())) {
-                throw afterCorruptCopy(ledgerId, first, last, e, deadline);
+                return fromGoodCopies(ledgerId, first, last, e, deadline);
             }
             if (e.getCause() instanceof BKException.BKNoSuchLedgerExistsOnMetadataServerException) {
                 throw damaged(what + ": BookKeeper does not know the ledger any more.", e);
@@ -215,26 +213,37 @@ final class EntryReader implements AutoCloseable {
         }
     }
 
-    /** BookKeeper's client reports a wrong checksum also if the other bookies of the entry have not answered, so this asks each of them. */
-    private KeptlogException afterCorruptCopy(
-            long ledgerId, long first, long last, Exception cause, Deadline deadline) {
+    private Measured parse(byte[] entry, EntryPosition position, long ledgerBytes) {
+        var frame = StoredFrame.parse(entry, position, spec.incarnation());
+        largestFrame = Math.max(largestFrame, frame.lengthBytes());
+        return new Measured(frame, ledgerBytes);
+    }
+
+    /**
+     * Asks each bookie of each entry. BookKeeper's client reports a wrong checksum also if the other bookies have not
+     * answered, and for all entries of an open ledger if the last one is bad.
+     */
+    private List<Measured> fromGoodCopies(long ledgerId, long first, long last, Exception cause, Deadline deadline) {
         LedgerReplication ledger =
                 client.ledgers(List.of(ledgerId), Map.of(), deadline).getFirst();
         if (ledger.policy() == null) {
-            return damaged("BookKeeper does not know ledger " + ledgerId + " any more.", cause);
+            throw damaged("BookKeeper does not know ledger " + ledgerId + " any more.", cause);
         }
         var copies = new BookieCopies(client);
+        var frames = new ArrayList<Measured>();
         for (long entryId = first; entryId <= last; entryId++) {
             var position = new EntryPosition(ledgerId, entryId);
-            var asked = new LinkedHashMap<String, CompletableFuture<?>>();
+            var asked = new LinkedHashMap<String, CompletableFuture<BookieCopies.Entry>>();
             ledger.bookiesOf(entryId).forEach(bookie -> asked.put(bookie, copies.read(bookie, position)));
             String entry = "Entry " + entryId + " of ledger " + ledgerId;
-            if (!ClusterErrors.await(anySucceeds(asked.values()), deadline, entry + " cannot be read")) {
+            Optional<BookieCopies.Entry> good =
+                    ClusterErrors.await(firstSuccess(asked.values()), deadline, entry + " cannot be read");
+            if (good.isEmpty()) {
                 List<String> silent = asked.entrySet().stream()
                         .filter(answer -> !hasNoGoodCopy(answer.getValue().exceptionNow()))
                         .map(Map.Entry::getKey)
                         .toList();
-                return silent.isEmpty()
+                throw silent.isEmpty()
                         ? damaged(
                                 entry + " is damaged: all of its bookies have answered, and none has a good copy."
                                         + " To give up its messages, run 'keptlog cluster repair' with --accept-loss.",
@@ -248,17 +257,17 @@ final class EntryReader implements AutoCloseable {
                                 Map.of(),
                                 new OnlyBadCopiesAnswer());
             }
+            frames.add(parse(good.get().bytes(), position, good.get().ledgerLength()));
         }
-        return ClusterErrors.unavailable(
-                "Ledger " + ledgerId + " has a corrupt copy of an entry, and the good one came too late.");
+        return frames;
     }
 
-    private static CompletableFuture<Boolean> anySucceeds(Collection<CompletableFuture<?>> attempts) {
-        var any = new CompletableFuture<Boolean>();
+    private static <T> CompletableFuture<Optional<T>> firstSuccess(Collection<CompletableFuture<T>> attempts) {
+        var any = new CompletableFuture<Optional<T>>();
         var unused = CompletableFuture.allOf(attempts.stream()
-                        .map(attempt -> attempt.thenRun(() -> any.complete(true)))
+                        .map(attempt -> attempt.thenAccept(result -> any.complete(Optional.of(result))))
                         .toArray(CompletableFuture[]::new))
-                .whenComplete((all, failure) -> any.complete(false));
+                .whenComplete((all, failure) -> any.complete(Optional.empty()));
         return any;
     }
 

@@ -69,6 +69,7 @@ class DamagedEntryTest {
     private static final List<Long> BAD_IN_SNAPSHOT = List.of(0L, 5L);
     private static final List<Long> BAD_BUT_CACHED = List.of(1L, 3L);
     private static LedgerLog stillOpen;
+    private static LedgerLog openAndEndsInDamage;
     private static LocalCluster cluster;
     private static LedgerFixture broker;
 
@@ -102,6 +103,9 @@ class DamagedEntryTest {
         stillOpen = broker.create(LedgerFixture.newSpec(Durability.REPLICATED), POLICY);
         LongStream.rangeClosed(0, BAD_BUT_CACHED.getLast()).forEach(offset -> sendCached(stillOpen, offset));
         BAD_BUT_CACHED.forEach(offset -> texts.add(cached(offset)));
+        openAndEndsInDamage = broker.create(LedgerFixture.newSpec(Durability.REPLICATED), POLICY);
+        LongStream.range(0, PER_LEDGER).forEach(offset -> append(openAndEndsInDamage, "<open " + offset + ">"));
+        texts.add("<open " + (PER_LEDGER - 1) + ">");
         cluster.damage(0, texts.toArray(String[]::new));
         cluster.damage(1, texts.toArray(String[]::new));
         broker.awaitWritableBookies(2);
@@ -110,6 +114,7 @@ class DamagedEntryTest {
     @AfterAll
     static void stop() throws Exception {
         stillOpen.close();
+        openAndEndsInDamage.close();
         broker.close();
         cluster.close();
     }
@@ -201,6 +206,14 @@ class DamagedEntryTest {
         try (LedgerLog log = broker.reopen(stillOpen.spec(), POLICY)) {
             assertThat(offsets(log)).containsExactly(0L, 2L, 4L, 5L);
         }
+    }
+
+    @Test
+    void anOpenLedgerIsReadFromTheBookiesAlthoughItsLastEntryIsBad() {
+        var read = new ArrayList<Long>();
+        openAndEndsInDamage.reader.replay(0, PER_LEDGER - 1, soon(), frame -> read.add(frame.baseOffset()));
+
+        assertThat(read).isEqualTo(LongStream.range(0, PER_LEDGER - 1).boxed().toList());
     }
 
     private static String cached(long offset) {
