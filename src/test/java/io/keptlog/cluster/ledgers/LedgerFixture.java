@@ -74,9 +74,9 @@ public final class LedgerFixture implements AutoCloseable {
                 getClass().getClassLoader(),
                 new Class<?>[] {MetadataStoreExtended.class},
                 (self, method, arguments) -> {
-                    var answer = (CompletableFuture<?>) method.invoke(metadata.store(), arguments);
+                    Object answer = method.invoke(metadata.store(), arguments);
                     return method.getName().equals("put") && ((String) arguments[0]).startsWith(below)
-                            ? answer.thenCompose(lost -> repeat(method, arguments))
+                            ? ((CompletableFuture<?>) answer).thenCompose(lost -> repeat(method, arguments))
                             : answer;
                 }));
     }
