@@ -392,13 +392,12 @@ def follow():
         for machine in brokers + bookies + [recovery] + zookeepers:
             machine.stop()
         # As documented: when a broker stops, its partitions begin new ledgers, which the backup does not have.
-        writer.acknowledged &= backed_up - deleted
+        at_risk = writer.acknowledged - (backed_up - deleted)
+        writer.acknowledged -= at_risk
         for machine in zookeepers:
             shutil.rmtree(machine.disk / "zookeeper/version-2")
             shutil.copytree(backup / "version-2", machine.disk / "zookeeper/version-2")
             start_zookeeper(machine)
-        client = zookeepers[0].command(JAVA, "-cp", f"{ROOT}/target/compose/lib/*", "org.apache.zookeeper.ZooKeeperMain", "-waitforconnection")
-        subprocess.run(**client, input=b"create /ledgers/idgen/skip\ndelete /ledgers/idgen/skip\n" * 1000, check=True, capture_output=True, timeout=300)
         for machine in bookies[1:]:
             start_bookie(machine)
         for machine in brokers:
@@ -407,11 +406,13 @@ def follow():
         until("every partition has an owner", lambda: owned(["broker-1", "broker-2"]))
 
         write_everywhere(3)
-        assert call(TOPIC + "/partitions/0/replication")["ledgers"][-1]["ledger_id"] > 1000
-        lost = [p for p in range(PARTITIONS) if not has_offset(1, p)]
-        assert len(lost) == json.dumps(call("/recovery")).count("consumer offsets of this partition are lost"), call("/recovery")
-        assert "no longer have the oldest ledgers" in json.dumps(call("/recovery")), call("/recovery")
-        print(f"Lost and reported: the consumer offsets of {len(lost)} partitions")
+        without_messages = {number % PARTITIONS for number in at_risk - stored()}
+        without_offsets = {p for p in range(PARTITIONS) if not has_offset(1, p)}
+        reports = call("/recovery")
+        assert any("ZooKeeper is older" in one["detail"] for one in reports), reports
+        for found, partitions in (("missing_segment", without_messages), ("journal_damage", without_offsets)):
+            assert partitions <= {one.get("partition_id") for one in reports if one["found"] == found}, (found, partitions, reports)
+        print(f"Lost and reported: messages of {len(without_messages)} partitions, and the consumer offsets of {len(without_offsets)}")
 
     writer.running = False
     writer.join(30)
