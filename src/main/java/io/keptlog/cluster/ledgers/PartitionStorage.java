@@ -27,6 +27,7 @@ import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.producer.ProducerStates;
 import java.time.InstantSource;
+import java.time.ZoneOffset;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -196,6 +197,8 @@ public final class PartitionStorage {
         String name = name(spec);
         // A managed ledger that is missing later is damage, and must not be replaced by an empty one.
         ManagedLedgerConfig config = ManagedLedgers.config(policy, record.openings() == 0);
+        // Retention may go by the time at which the library closes a ledger, and the machine's clock may be wrong.
+        config.setClock(clock.withZone(ZoneOffset.UTC));
         var interceptor = new AddInterceptor(config);
         config.setManagedLedgerInterceptor(interceptor);
         try {

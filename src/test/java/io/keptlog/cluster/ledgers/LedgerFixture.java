@@ -94,14 +94,12 @@ public final class LedgerFixture implements AutoCloseable {
     }
 
     PartitionStorage storage(ClusterMetadata metadata, ReadMemory readMemory) {
+        return storage(metadata, readMemory, InstantSource.system());
+    }
+
+    PartitionStorage storage(ClusterMetadata metadata, ReadMemory readMemory, InstantSource clock) {
         return new PartitionStorage(
-                metadata,
-                client,
-                monitor,
-                new SharedBytes(64 << 20),
-                InstantSource.system(),
-                readMemory,
-                ConsumerLimit.DEFAULT);
+                metadata, client, monitor, new SharedBytes(64 << 20), clock, readMemory, ConsumerLimit.DEFAULT);
     }
 
     public static PartitionSpec newSpec(Durability durability) {

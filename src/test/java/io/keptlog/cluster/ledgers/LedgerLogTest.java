@@ -37,6 +37,8 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -97,6 +99,20 @@ class LedgerLogTest {
             assertThat(readAll(log, 44)).isEqualTo(expected.subList(44, 90));
             assertThat(append(log, "next").baseOffset()).isEqualTo(90);
             assertThat(log.syncTarget().awaitPersisted(31, soon()).entryId()).isEqualTo(10);
+        }
+    }
+
+    /** Retention may go by this time, so a machine whose clock is behind must not set it. */
+    @Test
+    void aLedgerIsSealedAtTheBrokersTime() {
+        Instant majority = Instant.now().plus(Duration.ofDays(2));
+        PartitionStorage storage =
+                broker.storage(broker.metadata, ReadMemory.of(64 << 20), InstantSource.fixed(majority));
+        try (LedgerLog log = broker.create(storage, LedgerFixture.newSpec(Durability.REPLICATED), POLICY)) {
+            append(log, "fresh");
+            log.sealActive(soon());
+
+            assertThat(log.sealedSegments().getFirst().sealedMicros()).isEqualTo(majority.toEpochMilli() * 1_000);
         }
     }
 
