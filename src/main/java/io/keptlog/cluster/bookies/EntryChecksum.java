@@ -9,6 +9,11 @@ import org.apache.bookkeeper.proto.checksum.DigestManager;
 final class EntryChecksum {
     private EntryChecksum() {}
 
+    /** The ID in the entry's header, behind that of its ledger; −1 if the entry is too short. */
+    static long entryId(ByteBuf entry) {
+        return entry.readableBytes() < 2 * Long.BYTES ? -1 : entry.getLong(entry.readerIndex() + Long.BYTES);
+    }
+
     /** Leaves the buffer as it is. False for the entries of ledgers with another digest, which Keptlog does not create. */
     static boolean matches(ByteBuf entry) {
         int header = entry.readerIndex();

@@ -182,8 +182,10 @@ public final class LedgerTraffic extends ForwardingBookieClient {
             boolean bad = code == BKException.Code.OK
                     ? !EntryChecksum.matches(bytes)
                     : code == BKException.Code.ReadException;
-            if (bad && entryId >= 0) {
-                badCopies.met(ledgerId, entryId);
+            // A request for a ledger's last entry does not say which one that is.
+            long met = bad && entryId < 0 && code == BKException.Code.OK ? EntryChecksum.entryId(bytes) : entryId;
+            if (bad && met >= 0) {
+                badCopies.met(ledgerId, met);
             }
             callback.readEntryComplete(code, ledger, entry, bytes, passed);
         };

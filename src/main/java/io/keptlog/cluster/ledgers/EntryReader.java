@@ -234,7 +234,7 @@ final class EntryReader implements AutoCloseable {
         for (long entryId = first; entryId <= last; entryId++) {
             var position = new EntryPosition(ledgerId, entryId);
             var asked = new LinkedHashMap<String, CompletableFuture<BookieCopies.Entry>>();
-            ledger.bookiesOf(entryId).forEach(bookie -> asked.put(bookie, copies.read(bookie, position)));
+            ledger.bookiesOf(entryId).forEach(bookie -> asked.put(bookie, readAndNote(copies, bookie, position)));
             String entry = "Entry " + entryId + " of ledger " + ledgerId;
             Optional<BookieCopies.Entry> good =
                     ClusterErrors.await(firstSuccess(asked.values()), deadline, entry + " cannot be read");
@@ -260,6 +260,14 @@ final class EntryReader implements AutoCloseable {
             frames.add(parse(good.get().bytes(), position, good.get().ledgerLength()));
         }
         return frames;
+    }
+
+    private CompletableFuture<BookieCopies.Entry> readAndNote(BookieCopies copies, String bookie, EntryPosition at) {
+        return copies.read(bookie, at).whenComplete((entry, failure) -> {
+            if (LedgerClient.isBadCopy(failure)) {
+                client.badCopies().met(at.ledgerId(), new BadCopies.Span(at.entryId(), at.entryId()));
+            }
+        });
     }
 
     private static <T> CompletableFuture<Optional<T>> firstSuccess(Collection<CompletableFuture<T>> attempts) {

@@ -70,6 +70,7 @@ class DamagedEntryTest {
     private static final List<Long> BAD_BUT_CACHED = List.of(1L, 3L);
     private static LedgerLog stillOpen;
     private static LedgerLog openAndEndsInDamage;
+    private static LedgerLog openAndDamagedTwice;
     private static LocalCluster cluster;
     private static LedgerFixture broker;
 
@@ -106,6 +107,9 @@ class DamagedEntryTest {
         openAndEndsInDamage = broker.create(LedgerFixture.newSpec(Durability.REPLICATED), POLICY);
         LongStream.range(0, PER_LEDGER).forEach(offset -> append(openAndEndsInDamage, "<open " + offset + ">"));
         texts.add("<open " + (PER_LEDGER - 1) + ">");
+        openAndDamagedTwice = broker.create(LedgerFixture.newSpec(Durability.REPLICATED), POLICY);
+        LongStream.range(0, PER_LEDGER).forEach(offset -> append(openAndDamagedTwice, "<twice " + offset + ">"));
+        texts.addAll(List.of("<twice 1>", "<twice " + (PER_LEDGER - 1) + ">"));
         cluster.damage(0, texts.toArray(String[]::new));
         cluster.damage(1, texts.toArray(String[]::new));
         broker.awaitWritableBookies(2);
@@ -115,6 +119,7 @@ class DamagedEntryTest {
     static void stop() throws Exception {
         stillOpen.close();
         openAndEndsInDamage.close();
+        openAndDamagedTwice.close();
         broker.close();
         cluster.close();
     }
@@ -214,6 +219,18 @@ class DamagedEntryTest {
         openAndEndsInDamage.reader.replay(0, PER_LEDGER - 1, soon(), frame -> read.add(frame.baseOffset()));
 
         assertThat(read).isEqualTo(LongStream.range(0, PER_LEDGER - 1).boxed().toList());
+    }
+
+    /** The status and the repair go by these notes. */
+    @Test
+    void theBadCopiesThatAReadMeetsInSuchALedgerAreNoted() {
+        openAndDamagedTwice.reader.replay(0, PER_LEDGER - 1, soon(), frame -> {});
+
+        BadCopies noted = broker.client.badCopies();
+        noted.store();
+        assertThat(noted.find(openAndDamagedTwice.openLedger()))
+                .extracting(BadCopies.Note::entries)
+                .isEqualTo(new BadCopies.Span(1, PER_LEDGER - 1));
     }
 
     private static String cached(long offset) {
