@@ -29,6 +29,11 @@ public record Fitness(List<Finding> findings) {
         CLOCK_WRONG("clock", Duty.OWN, Duty.DELETE, Duty.SERVE),
         /** No majority of the clocks has agreed since it started. That may be so on all nodes, so it goes on serving. */
         CLOCK_UNCONFIRMED("clock", Duty.DELETE),
+        /**
+         * Unconfirmed, and behind another clock. Either may be wrong, but a date that is too early lets retention
+         * delete a new message, and one that is too late does not. The latest clock never has this finding.
+         */
+        CLOCK_BEHIND("clock", Duty.OWN, Duty.DELETE, Duty.SERVE),
         /** Its broker does not use that disk, and deleting is the cure. */
         DISK_LOW("disk"),
         DISK_SLOW("disk"),

@@ -13,12 +13,14 @@ import io.keptlog.domain.Fitness.Finding;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PeriodicTask;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -49,6 +51,9 @@ public final class FitnessCheck implements AutoCloseable {
 
     private List<Cause> logged = List.of();
     private long reportedBy;
+
+    /** The last answer of each clock that votes. */
+    private final Map<String, Reading> readings = new ConcurrentHashMap<>();
 
     private volatile Supplier<List<Finding>> disks = List::of;
     private volatile List<Finding> ofLastRound = List.of();
@@ -85,6 +90,8 @@ public final class FitnessCheck implements AutoCloseable {
     private void askClocks() {
         Map<String, Optional<Reading>> answers = witnesses.ask();
         Map<String, Optional<Reading>> votes = Maps.filterKeys(answers, witnesses::votes);
+        readings.keySet().retainAll(votes.keySet());
+        votes.forEach((witness, answer) -> answer.ifPresent(reading -> readings.put(witness, reading)));
         clock.learn(votes.values().stream().flatMap(Optional::stream).toList(), votes.size());
         answerDue.keySet().retainAll(answers.keySet());
         answers.forEach((witness, answer) -> {
@@ -184,14 +191,22 @@ public final class FitnessCheck implements AutoCloseable {
                                 + " the majority's, so it deletes nothing and gives up its partitions."
                                 + " Set its clock; it needs no restart.")));
         if (!clock.isConfirmed()) {
+            boolean behind = isBehindAnotherClock();
             found.add(new Finding(
-                    Cause.CLOCK_UNCONFIRMED,
-                    subject + " deletes nothing, because it finds no majority of clocks within "
+                    behind ? Cause.CLOCK_BEHIND : Cause.CLOCK_UNCONFIRMED,
+                    subject + (behind ? " leaves its partitions to a later clock and" : "")
+                            + " deletes nothing, because it finds no majority of clocks within "
                             + MajorityClock.TOLERANCE.toSeconds()
                             + " s of each other. Set the clocks of all machines; they need no restart."));
         }
         found.addAll(ofLastRound);
         return new Fitness(List.copyOf(found));
+    }
+
+    private boolean isBehindAnotherClock() {
+        long nanos = System.nanoTime();
+        Instant latest = clock.instant().plus(MajorityClock.TOLERANCE);
+        return readings.values().stream().anyMatch(other -> other.at(nanos).isAfter(latest));
     }
 
     @Override

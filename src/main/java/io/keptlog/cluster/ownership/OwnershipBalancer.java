@@ -6,6 +6,7 @@ import io.keptlog.cluster.ledgers.LedgerLog;
 import io.keptlog.cluster.ledgers.PartitionStorage;
 import io.keptlog.cluster.metadata.ClusterCatalog;
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Fitness;
 import io.keptlog.domain.Fitness.Cause;
 import io.keptlog.domain.Fitness.Duty;
 import io.keptlog.domain.KeptlogException;
@@ -182,8 +183,10 @@ public final class OwnershipBalancer implements AutoCloseable {
         // So that partitions that cannot be opened don't use up every round.
         Collections.shuffle(missing);
         missing.forEach(this::openInBackground);
-        if (fitness.fitness().has(Cause.ISOLATED)) {
-            // A hand-over needs calls. The next owners take the partitions when the locks are gone.
+        Fitness own = fitness.fitness();
+        if (own.has(Cause.ISOLATED) || own.has(Cause.CLOCK_BEHIND)) {
+            // A hand-over needs calls, which fail or are refused. The next owners take the partitions when the locks
+            // are gone.
             others.forEach(ownership::drop);
         } else if (!others.isEmpty()
                 && brokers.unchangedNanos() > STABLE_NANOS

@@ -17,9 +17,10 @@ import io.keptlog.domain.Fitness.Duty;
 import io.keptlog.domain.Fitness.Finding;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.InstantSource;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -41,6 +42,13 @@ class FitnessCheckTest {
 
     private final List<FitnessCheck> checks = ALL.stream().map(this::checkOf).toList();
 
+    /** By the broker's name. */
+    private final Map<String, Duration> clockErrors = new HashMap<>();
+
+    private Instant timeOf(Broker broker) {
+        return Instant.now().plus(clockErrors.getOrDefault(broker.name(), Duration.ZERO));
+    }
+
     private FitnessCheck checkOf(Broker self) {
         Brokers brokers = mock();
         when(brokers.self()).thenReturn(self);
@@ -49,9 +57,9 @@ class FitnessCheckTest {
         when(brokers.silenceReports()).thenReturn(new SilenceReports(metadata, self));
         ClockWitnesses witnesses =
                 () -> ALL.stream().collect(Collectors.toMap(Broker::peerAddress, other -> Optional.of(
-                                new ClockWitnesses.Reading(Instant.now(), System.nanoTime()))
+                                new ClockWitnesses.Reading(timeOf(other), System.nanoTime()))
                         .filter(reading -> !broken.contains(self.name() + other.name()))));
-        var clock = new MajorityClock(InstantSource.system(), System::nanoTime);
+        var clock = new MajorityClock(() -> timeOf(self), System::nanoTime);
         return new FitnessCheck(brokers, clock, witnesses, "Broker " + self.name(), Duration.ZERO);
     }
 
@@ -104,6 +112,29 @@ class FitnessCheckTest {
 
         assertThat(with()).containsOnly(Fitness.FIT);
         assertThat(reports).isEmpty();
+    }
+
+    /** It would give new messages an old date, and retention would delete them as soon as a majority agrees. */
+    @Test
+    void withoutAMajorityOfClocksOnlyTheLatestOwnsPartitions() {
+        clockErrors.put("a", Duration.ofDays(-2));
+        broken.addAll(List.of("ac", "bc"));
+        List<FitnessCheck> started = ALL.stream().limit(2).map(this::checkOf).toList();
+        started.forEach(FitnessCheck::confirmClock);
+
+        assertThat(started).map(check -> may(Duty.OWN, check.fitness())).containsExactly(false, true);
+        assertThat(started).map(check -> may(Duty.SERVE, check.fitness())).containsExactly(false, true);
+        assertThat(started).noneMatch(check -> may(Duty.DELETE, check.fitness()));
+
+        FitnessCheck behind = started.getFirst();
+        broken.add("ab");
+        behind.confirmClock();
+        assertThat(may(Duty.OWN, behind.fitness())).as("after a missed answer").isFalse();
+
+        broken.clear();
+        clockErrors.clear();
+        behind.round();
+        assertThat(behind.fitness()).isEqualTo(Fitness.FIT);
     }
 
     @Test
