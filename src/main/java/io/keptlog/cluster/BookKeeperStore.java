@@ -189,7 +189,7 @@ public final class BookKeeperStore implements AutoCloseable {
         storage = new PartitionStorage(
                 metadata, client, bookieMonitor, pendingBytes, clock, readMemory, settings.consumerLimit());
         staleMetadata = new StaleMetadataCheck(client, metadata, catalog, reports, clock);
-        ownership = new PartitionOwnership(catalog, brokers, storage, staleMetadata, executor);
+        ownership = new PartitionOwnership(catalog, brokers, fitness, storage, staleMetadata, executor);
         router = new PartitionRouter(brokers, ownership);
         handover = new PartitionHandover(brokers, ownership, peers, executor);
         balancer = new OwnershipBalancer(catalog, brokers, ownership, router, handover, client, fitness, executor);

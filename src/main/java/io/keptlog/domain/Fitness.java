@@ -17,6 +17,8 @@ public record Fitness(List<Finding> findings) {
     public enum Duty {
         /** Have a share of the partitions. */
         OWN,
+        /** Have partitions at all. While no broker has a share, those that may do this take them. */
+        STAND_IN,
         /** Delete messages. */
         DELETE,
         /** Get requests from a load balancer. */
@@ -27,13 +29,15 @@ public record Fitness(List<Finding> findings) {
         /** Its locks end with its session, so it has nothing to hand over. */
         CUT_OFF("metadata store", Duty.DELETE, Duty.SERVE),
         CLOCK_WRONG("clock", Duty.OWN, Duty.DELETE, Duty.SERVE),
+        /** Wrong, but no other broker has a share. It goes by the majority's time, so it can stand in. */
+        CLOCK_WRONG_AND_ALONE("clock", Duty.OWN, Duty.DELETE),
         /** No majority of the clocks has agreed since it started. That may be so on all nodes, so it goes on serving. */
         CLOCK_UNCONFIRMED("clock", Duty.DELETE),
         /**
          * Unconfirmed, and behind another clock. Either may be wrong, but a date that is too early lets retention
          * delete a new message, and one that is too late does not. The latest clock never has this finding.
          */
-        CLOCK_BEHIND("clock", Duty.OWN, Duty.DELETE, Duty.SERVE),
+        CLOCK_BEHIND("clock", Duty.OWN, Duty.STAND_IN, Duty.DELETE, Duty.SERVE),
         /** Its broker does not use that disk, and deleting is the cure. */
         DISK_LOW("disk"),
         DISK_SLOW("disk"),

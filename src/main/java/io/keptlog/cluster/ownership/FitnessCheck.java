@@ -182,14 +182,7 @@ public final class FitnessCheck implements AutoCloseable {
                     Cause.CUT_OFF,
                     Objects.requireNonNullElse(brokers.outage(), "This broker has no session with ZooKeeper.")));
         }
-        clock.error()
-                .ifPresent(error -> found.add(new Finding(
-                        Cause.CLOCK_WRONG,
-                        subject + " has a clock that is "
-                                + error.abs().plusMillis(500).toSeconds() + " s "
-                                + (error.isNegative() ? "behind" : "ahead of")
-                                + " the majority's, so it deletes nothing and gives up its partitions."
-                                + " Set its clock; it needs no restart.")));
+        clock.error().map(this::ofWrongClock).ifPresent(found::add);
         if (!clock.isConfirmed()) {
             boolean behind = isBehindAnotherClock();
             found.add(new Finding(
@@ -201,6 +194,17 @@ public final class FitnessCheck implements AutoCloseable {
         }
         found.addAll(ofLastRound);
         return new Fitness(List.copyOf(found));
+    }
+
+    private Finding ofWrongClock(Duration error) {
+        boolean alone = brokers.active().stream().allMatch(brokers.self()::equals);
+        return new Finding(
+                alone ? Cause.CLOCK_WRONG_AND_ALONE : Cause.CLOCK_WRONG,
+                subject + " has a clock that is " + error.abs().plusMillis(500).toSeconds() + " s "
+                        + (error.isNegative() ? "behind" : "ahead of")
+                        + " the majority's, so it deletes nothing and "
+                        + (alone ? "serves only until another one is fit." : "gives up its partitions.")
+                        + " Set its clock; it needs no restart.");
     }
 
     private boolean isBehindAnotherClock() {

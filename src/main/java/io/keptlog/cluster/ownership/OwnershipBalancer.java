@@ -23,6 +23,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -166,11 +167,11 @@ public final class OwnershipBalancer implements AutoCloseable {
         }
         var missing = new ArrayList<PartitionSpec>();
         var others = new ArrayList<OwnedPartition>();
+        Predicate<String> isShare = ownership.share();
         for (var stream : state.streams().values()) {
             for (var topic : stream.topics().values()) {
                 for (PartitionSpec spec : topic.storedSpecs()) {
-                    boolean share =
-                            brokers.preferredOwner(PartitionStorage.name(spec)).equals(brokers.self());
+                    boolean share = isShare.test(PartitionStorage.name(spec));
                     OwnedPartition owned = ownership.find(spec);
                     if (share && !ownership.owns(spec)) {
                         missing.add(spec);

@@ -13,6 +13,7 @@ import io.keptlog.cluster.support.PriorityExecutor;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Fitness.Duty;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.message.Slice;
@@ -23,6 +24,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -42,6 +44,7 @@ public final class PartitionOwnership {
 
     private final ClusterCatalog catalog;
     private final Brokers brokers;
+    private final FitnessCheck fitness;
     private final PartitionStorage storage;
     private final StaleMetadataCheck staleMetadata;
     private final Executor executor;
@@ -60,11 +63,13 @@ public final class PartitionOwnership {
     public PartitionOwnership(
             ClusterCatalog catalog,
             Brokers brokers,
+            FitnessCheck fitness,
             PartitionStorage storage,
             StaleMetadataCheck staleMetadata,
             Executor executor) {
         this.catalog = catalog;
         this.brokers = brokers;
+        this.fitness = fitness;
         this.storage = storage;
         this.staleMetadata = staleMetadata;
         this.executor = executor;
@@ -136,6 +141,9 @@ public final class PartitionOwnership {
         if (closed || !brokers.leaseHolds()) {
             throw ClusterErrors.notPrimary("This broker is not accepting partitions right now.");
         }
+        fitness.fitness().against(Duty.STAND_IN).ifPresent(finding -> {
+            throw ClusterErrors.notPrimary(finding.text());
+        });
         // A broker that doesn't know the new owner yet may still send requests to this one, which must not take the
         // partition back.
         if (!brokers.preferredOwner(name).equals(brokers.self())
@@ -171,12 +179,18 @@ public final class PartitionOwnership {
 
     /** Releases the locks of partitions that are not open here and belong to another broker's share, or are deleted. Nobody else could open them otherwise. */
     void releaseUnusedLocks() {
+        Predicate<String> share = share();
         locked.forEach((name, spec) -> {
-            if (!owned.contains(name)
-                    && !(exists(spec) && brokers.preferredOwner(name).equals(brokers.self()))) {
+            if (!owned.contains(name) && !(exists(spec) && share.test(name))) {
                 owned.whileClosed(name, () -> unlockIfPossible(name, spec), executor);
             }
         });
+    }
+
+    /** Tells by its name whether this broker should own a partition. */
+    Predicate<String> share() {
+        boolean mayOwn = fitness.fitness().against(Duty.STAND_IN).isEmpty();
+        return name -> mayOwn && brokers.preferredOwner(name).equals(brokers.self());
     }
 
     private void unlockIfPossible(String name, PartitionSpec spec) {

@@ -156,7 +156,7 @@ class NodeTest {
             try (var broker = nodes.openBroker(3, () -> Instant.now().minus(Duration.ofDays(2)))) {
                 assertThat(broker.logs().fitness().findings())
                         .extracting(Finding::cause)
-                        .containsExactly(Cause.CLOCK_WRONG);
+                        .containsExactly(Cause.CLOCK_WRONG_AND_ALONE);
             }
             try (var broker = nodes.openBroker(3)) {
                 PartitionRef topic = createTopic(broker, PARTITIONS, Map.of("ensemble_size", "4"));

@@ -12,7 +12,10 @@ import static org.mockito.Mockito.mock;
 
 import io.keptlog.cluster.BookKeeperStore;
 import io.keptlog.cluster.LocalCluster;
+import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Fault;
+import io.keptlog.domain.Fitness.Cause;
+import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.archive.ArchiveService;
@@ -65,6 +68,48 @@ class WrongClockTest {
 
             Await.until("it has its share again", PATIENCE, () -> owned(wrong) > 0);
             assertThat(wrong.logs().faults()).isEmpty();
+
+            ahead = Duration.ofDays(2);
+            Await.until("it has handed over again", PATIENCE, () -> owned(right) == PARTITIONS && owned(wrong) == 0);
+            right.handOver();
+
+            Await.until(
+                    "it serves, since no other broker is fit",
+                    Duration.ofSeconds(20),
+                    () -> wrong.logs().faults().stream().noneMatch(Fault::blocksWrites));
+            assertThat(wrong.replication().secondCopies().unfit()).hasSize(1);
+            assertThatThrownBy(() -> guard.requireNoDoubt(partition)).hasMessageContaining("ahead of the majority's");
+        }
+    }
+
+    /** It would give new messages an old date, also in the seconds in which the other one starts or stops. */
+    @Test
+    void aBrokerThatIsBehindTakesNothingEvenIfNoOtherHasAShare(@TempDir Path directory) throws Exception {
+        ahead = Duration.ofMinutes(-2);
+        try (var cluster = new LocalCluster(directory, 2);
+                var behind =
+                        cluster.startBroker("behind", null, () -> Instant.now().plus(ahead));
+                var later = cluster.openBroker("later")) {
+            PartitionRef first = createTopic(later, 1, Map.of());
+            Await.until(
+                    "the later clock has the partition",
+                    PATIENCE,
+                    () -> behind.logs().fitness().has(Cause.CLOCK_BEHIND) && owned(later) == 1 && owned(behind) == 0);
+            var spec = log(later, first, 0).spec();
+
+            later.handOver();
+            later.ownership().stopTaking();
+            later.ownership().open().forEach(open -> later.ownership().release(open, Deadline.in(PATIENCE)));
+
+            assertThatThrownBy(() -> append(log(behind, first, 0), "too early"))
+                    .isInstanceOf(KeptlogException.class);
+            assertThatThrownBy(() -> behind.ownership().acquire(spec)).hasMessageContaining("clock");
+            assertThat(owned(behind)).isZero();
+
+            ahead = Duration.ZERO;
+
+            Await.until("it takes the partition", PATIENCE, () -> owned(behind) == 1);
+            assertThat(readAll(log(behind, first, 0), 0)).isEmpty();
         }
     }
 
