@@ -101,8 +101,7 @@ class WrongClockTest {
             later.ownership().stopTaking();
             later.ownership().open().forEach(open -> later.ownership().release(open, Deadline.in(PATIENCE)));
 
-            assertThatThrownBy(() -> append(log(behind, first, 0), "too early"))
-                    .isInstanceOf(KeptlogException.class);
+            assertThatThrownBy(() -> append(log(behind, first, 0), "too early")).isInstanceOf(KeptlogException.class);
             assertThatThrownBy(() -> behind.ownership().acquire(spec)).hasMessageContaining("clock");
             assertThat(owned(behind)).isZero();
 
