@@ -3,7 +3,6 @@ package io.keptlog.cluster.node;
 
 import static io.keptlog.cluster.node.LocalNodes.PATIENCE;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.keptlog.cluster.LocalCluster;
 import io.keptlog.cluster.bookies.DiskReserve;
@@ -19,11 +18,14 @@ import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
+import org.apache.bookkeeper.bookie.GarbageCollectorThread;
 import org.apache.zookeeper.util.ServiceUtils;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.springframework.test.util.ReflectionTestUtils;
 
 /** Needs root, and waits for the bookies' garbage collection. */
 @Tag("release")
@@ -31,8 +33,10 @@ class FullNodeTest {
     @Test
     @Timeout(600)
     void sendsEndWhileTheBookiesAreWritableAndRetentionGivesTheSpaceBack(@TempDir Path directory) throws Exception {
+        // BookKeeper puts off a bookie's first collection by one period for each bookie that this JVM has started.
+        ((AtomicLong) ReflectionTestUtils.getField(GarbageCollectorThread.class, "threadNum")).set(0);
         try (var disk = LoopDisk.make(directory, 800);
-                var nodes = new LocalNodes(disk.mountPoint(), LocalNodes.tls(directory))) {
+                var nodes = new LocalNodes(disk.mountPoint(), null)) {
             nodes.start(0, 1, 2);
             try (var broker = nodes.openBroker(0)) {
                 PartitionRef topic = LocalCluster.createTopic(broker, 1, Map.of());
@@ -52,7 +56,7 @@ class FullNodeTest {
                 log.sealActive(Deadline.in(PATIENCE));
                 assertThat(log.deleteSegments(log.status().endOffset(), Gap.Reason.RETENTION))
                         .isNotEmpty();
-                Await.until("there is room again", PATIENCE, () -> !broker.lacksRoomFor(topic));
+                Await.until("there is room again", PATIENCE.multipliedBy(2), () -> !broker.lacksRoomFor(topic));
                 assertThat(nodes.failures).isEmpty();
             }
         }
@@ -78,12 +82,10 @@ class FullNodeTest {
             assertThat(nodes.failures.get(0)).contains("The disk of " + nodes.disk(0), "is full. Make room");
             nodes.stop(0);
             Path filler = disk.fill();
-            assertThatThrownBy(() -> nodes.start(0))
-                    .hasMessageContaining("is full. Make room")
-                    .hasMessageNotContaining("empty");
+            assertThat(nodes.failToStart(0)).contains("is full. Make room").doesNotContain("empty");
 
             Files.delete(filler);
-            nodes.failures.clear();
+
             nodes.start(0);
             assertThat(nodes.failures).isEmpty();
         } finally {

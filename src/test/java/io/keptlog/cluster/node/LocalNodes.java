@@ -10,6 +10,7 @@ import io.keptlog.cluster.support.NodeLogin;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Limits;
 import io.keptlog.storage.ConsumerLimit;
+import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.TestKeys;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -19,6 +20,7 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -92,6 +94,25 @@ final class LocalNodes implements AutoCloseable {
         for (Future<?> start : IntStream.of(nodes).mapToObj(this::launch).toList()) {
             Deadline.in(PATIENCE).get(start);
         }
+    }
+
+    /** Returns what the node's process would print when it ends. It has stopped afterwards. */
+    String failToStart(int node) throws InterruptedException {
+        failures.remove(node);
+        Thread start = Thread.ofPlatform().start(() -> {
+            try {
+                running.put(node, Node.start(settings(node), login, why -> failures.putIfAbsent(node, why)));
+            } catch (IOException | RuntimeException e) {
+                failures.putIfAbsent(node, String.valueOf(e.getMessage()));
+            }
+        });
+        try {
+            Await.until("the start has failed", PATIENCE, () -> failures.containsKey(node));
+        } finally {
+            start.interrupt();
+            start.join(PATIENCE);
+        }
+        return Objects.requireNonNull(failures.remove(node));
     }
 
     Node get(int node) {
