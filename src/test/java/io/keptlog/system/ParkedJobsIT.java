@@ -40,7 +40,11 @@ import tools.jackson.databind.JsonNode;
 @Timeout(value = 1, unit = TimeUnit.HOURS)
 class ParkedJobsIT {
     private static final String[] CONTAINER = {
-        "-Xmx256m", "-XX:+UseSerialGC", "-XX:+ExitOnOutOfMemoryError", "-Dkeptlog.write-timeout=30s"
+        "-Xmx256m",
+        "-XX:+UseSerialGC",
+        "-XX:TrimNativeHeapInterval=10000",
+        "-XX:+ExitOnOutOfMemoryError",
+        "-Dkeptlog.write-timeout=30s"
     };
     private static final long ANONYMOUS_MAX_KIB = 448 << 10;
     private static final String MAILS = Client.topic("work", "mails");
