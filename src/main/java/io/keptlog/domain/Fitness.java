@@ -31,13 +31,14 @@ public record Fitness(List<Finding> findings) {
         CLOCK_WRONG("clock", Duty.OWN, Duty.DELETE, Duty.SERVE),
         /** Wrong, but no other broker has a share. It goes by the majority's time, so it can stand in. */
         CLOCK_WRONG_AND_ALONE("clock", Duty.OWN, Duty.DELETE),
-        /** No majority of the clocks has agreed since it started. That may be so on all nodes, so it goes on serving. */
-        CLOCK_UNCONFIRMED("clock", Duty.DELETE),
+        /** No majority of the clocks has agreed since it started. That may be so on all nodes, so it can stand in. */
+        CLOCK_UNCONFIRMED("clock", Duty.OWN, Duty.DELETE),
         /**
-         * Unconfirmed, and behind another clock. Either may be wrong, but a date that is too early lets retention
-         * delete a new message, and one that is too late does not. The latest clock never has this finding.
+         * Unconfirmed, and another broker is the safer owner. One that has a share knows the majority's time. If none
+         * has, the latest clock is safest: a date that is too early lets retention delete a new message, and one that
+         * is too late does not.
          */
-        CLOCK_BEHIND("clock", Duty.OWN, Duty.STAND_IN, Duty.DELETE, Duty.SERVE),
+        CLOCK_DOUBTED("clock", Duty.OWN, Duty.STAND_IN, Duty.DELETE, Duty.SERVE),
         /** Its broker does not use that disk, and deleting is the cure. */
         DISK_LOW("disk"),
         DISK_SLOW("disk"),

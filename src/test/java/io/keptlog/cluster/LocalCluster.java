@@ -9,6 +9,7 @@ import io.keptlog.cluster.ledgers.PartitionStorage;
 import io.keptlog.cluster.ownership.Brokers;
 import io.keptlog.domain.ClusterView.BookieView.JournalSync;
 import io.keptlog.domain.Durability;
+import io.keptlog.domain.Fitness.Cause;
 import io.keptlog.domain.Limits;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
@@ -230,10 +231,11 @@ public final class LocalCluster implements AutoCloseable {
                         List.of()),
                 clock);
         broker.takePartitions();
-        Awaitility.await("its share of the partitions")
+        Awaitility.await("its share of the partitions, unless it only stands in")
                 .atMost(Duration.ofSeconds(60))
-                .until(() -> broker.replication().brokers().stream()
-                        .anyMatch(b -> b.name().equals(name)));
+                .until(() -> broker.logs().fitness().has(Cause.CLOCK_UNCONFIRMED)
+                        || broker.replication().brokers().stream()
+                                .anyMatch(b -> b.name().equals(name)));
         return broker;
     }
 

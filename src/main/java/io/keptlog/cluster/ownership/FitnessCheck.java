@@ -184,10 +184,10 @@ public final class FitnessCheck implements AutoCloseable {
         }
         clock.error().map(this::ofWrongClock).ifPresent(found::add);
         if (!clock.isConfirmed()) {
-            boolean behind = isBehindAnotherClock();
+            boolean doubted = !isAlone() || isBehindAnotherClock();
             found.add(new Finding(
-                    behind ? Cause.CLOCK_BEHIND : Cause.CLOCK_UNCONFIRMED,
-                    subject + (behind ? " leaves its partitions to a later clock and" : "")
+                    doubted ? Cause.CLOCK_DOUBTED : Cause.CLOCK_UNCONFIRMED,
+                    subject + (doubted ? " leaves its partitions to the others and" : "")
                             + " deletes nothing, because it finds no majority of clocks within "
                             + MajorityClock.TOLERANCE.toSeconds()
                             + " s of each other. Set the clocks of all machines; they need no restart."));
@@ -196,8 +196,13 @@ public final class FitnessCheck implements AutoCloseable {
         return new Fitness(List.copyOf(found));
     }
 
+    /** Whether no other broker has a share. */
+    private boolean isAlone() {
+        return brokers.active().stream().allMatch(brokers.self()::equals);
+    }
+
     private Finding ofWrongClock(Duration error) {
-        boolean alone = brokers.active().stream().allMatch(brokers.self()::equals);
+        boolean alone = isAlone();
         return new Finding(
                 alone ? Cause.CLOCK_WRONG_AND_ALONE : Cause.CLOCK_WRONG,
                 subject + " has a clock that is " + error.abs().plusMillis(500).toSeconds() + " s "

@@ -185,7 +185,7 @@ public final class OwnershipBalancer implements AutoCloseable {
         Collections.shuffle(missing);
         missing.forEach(this::openInBackground);
         Fitness own = fitness.fitness();
-        if (own.has(Cause.ISOLATED) || own.has(Cause.CLOCK_BEHIND)) {
+        if (own.has(Cause.ISOLATED) || own.has(Cause.CLOCK_DOUBTED)) {
             // A hand-over needs calls, which fail or are refused. The next owners take the partitions when the locks
             // are gone.
             others.forEach(ownership::drop);

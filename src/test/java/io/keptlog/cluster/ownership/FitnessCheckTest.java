@@ -17,6 +17,7 @@ import io.keptlog.domain.Fitness.Duty;
 import io.keptlog.domain.Fitness.Finding;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -40,6 +41,8 @@ class FitnessCheckTest {
     /** The caller's name, followed by that of the called broker. */
     private final Set<String> broken = new HashSet<>();
 
+    private final List<Broker> withShare = new ArrayList<>();
+
     private final List<FitnessCheck> checks = ALL.stream().map(this::checkOf).toList();
 
     /** By the broker's name. */
@@ -53,6 +56,7 @@ class FitnessCheckTest {
         Brokers brokers = mock();
         when(brokers.self()).thenReturn(self);
         when(brokers.live()).thenReturn(ALL);
+        when(brokers.active()).thenReturn(withShare);
         when(brokers.leaseHolds()).thenReturn(true);
         when(brokers.silenceReports()).thenReturn(new SilenceReports(metadata, self));
         ClockWitnesses witnesses =
@@ -122,19 +126,42 @@ class FitnessCheckTest {
         List<FitnessCheck> started = ALL.stream().limit(2).map(this::checkOf).toList();
         started.forEach(FitnessCheck::confirmClock);
 
-        assertThat(started).map(check -> may(Duty.OWN, check.fitness())).containsExactly(false, true);
+        assertThat(started).map(check -> may(Duty.STAND_IN, check.fitness())).containsExactly(false, true);
         assertThat(started).map(check -> may(Duty.SERVE, check.fitness())).containsExactly(false, true);
         assertThat(started).noneMatch(check -> may(Duty.DELETE, check.fitness()));
 
         FitnessCheck behind = started.getFirst();
         broken.add("ab");
         behind.confirmClock();
-        assertThat(may(Duty.OWN, behind.fitness())).as("after a missed answer").isFalse();
+        assertThat(may(Duty.STAND_IN, behind.fitness()))
+                .as("after a missed answer")
+                .isFalse();
 
         broken.clear();
         clockErrors.clear();
         behind.round();
         assertThat(behind.fitness()).isEqualTo(Fitness.FIT);
+    }
+
+    /** With a clock that is ahead, it would hand out scheduled jobs early, and schedule new ones too late. */
+    @Test
+    void aBrokerThatStartsWithoutAMajorityOfClocksLeavesAllToOneThatKnowsTheTime() {
+        clockErrors.put("a", Duration.ofDays(2));
+        withShare.add(ALL.get(1));
+        assertThat(with("ac", "bc").get(1)).matches(fitness -> may(Duty.OWN, fitness));
+
+        FitnessCheck restarted = checkOf(ALL.getFirst());
+        restarted.confirmClock();
+        assertThat(Duty.values()).noneMatch(duty -> may(duty, restarted.fitness()));
+
+        withShare.clear();
+        assertThat(Duty.values())
+                .filteredOn(duty -> may(duty, restarted.fitness()))
+                .containsExactly(Duty.STAND_IN, Duty.SERVE);
+
+        clockErrors.clear();
+        restarted.confirmClock();
+        assertThat(restarted.fitness()).isEqualTo(Fitness.FIT);
     }
 
     @Test

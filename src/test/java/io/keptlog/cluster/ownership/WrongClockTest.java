@@ -94,7 +94,7 @@ class WrongClockTest {
             Await.until(
                     "the later clock has the partition",
                     PATIENCE,
-                    () -> behind.logs().fitness().has(Cause.CLOCK_BEHIND) && owned(later) == 1 && owned(behind) == 0);
+                    () -> behind.logs().fitness().has(Cause.CLOCK_DOUBTED) && owned(later) == 1 && owned(behind) == 0);
             var spec = log(later, first, 0).spec();
 
             later.handOver();
