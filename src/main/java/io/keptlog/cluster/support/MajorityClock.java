@@ -27,8 +27,8 @@ public final class MajorityClock implements InstantSource {
     private final LongSupplier nanos;
     private volatile @Nullable Agreement agreed;
 
-    /** Whether the agreement is only this machine's own word. For the thread that calls {@link #learn}. */
-    private boolean unwitnessed;
+    /** The last time on which several clocks agreed. For the thread that calls {@link #learn}. */
+    private @Nullable Reading witnessed;
 
     /** @param toleranceMillis how far the machine's clock may be from it */
     private record Agreement(Reading reading, long toleranceMillis) {
@@ -44,7 +44,8 @@ public final class MajorityClock implements InstantSource {
 
     /**
      * Without a majority, the last agreement stands. A single witness is this broker alone, which has to believe its
-     * machine, unless that was found wrong and has not been set since. That belief ends when another clock differs.
+     * machine, unless that was found wrong and has not been set since. That belief ends when another clock differs,
+     * unless it still matches the last time on which several agreed.
      *
      * @param voters how many were asked
      */
@@ -54,7 +55,6 @@ public final class MajorityClock implements InstantSource {
         boolean wasWrong = before != null && before.toleranceMillis == RIGHT_AGAIN.toMillis();
         if (voters == 1 && !wasWrong) {
             agreed = new Agreement(new Reading(own.instant(), now), Long.MAX_VALUE);
-            unwitnessed = true;
             return;
         }
         List<Instant> times = answers.stream()
@@ -64,13 +64,11 @@ public final class MajorityClock implements InstantSource {
         Reading majority = before == null ? null : before.reading;
         if (voters > 1 && !times.isEmpty()) {
             Instant median = times.get(times.size() / 2);
-            long agreeing = times.stream()
-                    .filter(time -> Duration.between(median, time).abs().compareTo(TOLERANCE) <= 0)
-                    .count();
+            long agreeing = times.stream().filter(time -> agree(median, time)).count();
             if (agreeing > voters / 2) {
                 majority = new Reading(median, now);
-                unwitnessed = false;
-            } else if (unwitnessed && agreeing < times.size()) {
+                witnessed = majority;
+            } else if (agreeing < times.size() && !isWitnessed(majority, now)) {
                 agreed = null;
                 return;
             }
@@ -80,6 +78,14 @@ public final class MajorityClock implements InstantSource {
             boolean right = next.accepts(own.instant(), majority.at(nanos.getAsLong()));
             agreed = new Agreement(majority, (right ? TOLERANCE : RIGHT_AGAIN).toMillis());
         }
+    }
+
+    private boolean isWitnessed(@Nullable Reading belief, long now) {
+        return belief != null && witnessed != null && agree(witnessed.at(now), belief.at(now));
+    }
+
+    private static boolean agree(Instant one, Instant other) {
+        return Duration.between(one, other).abs().compareTo(TOLERANCE) <= 0;
     }
 
     @Override
@@ -93,7 +99,7 @@ public final class MajorityClock implements InstantSource {
         return last.accepts(machine, majority) ? machine : majority;
     }
 
-    /** False until a majority has agreed once. A broker that is alone counts as one until another contradicts it. */
+    /** False until a majority has agreed once. A broker that is alone counts as one; see {@link #learn}. */
     public boolean isConfirmed() {
         return agreed != null;
     }

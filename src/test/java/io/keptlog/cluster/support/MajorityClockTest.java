@@ -102,6 +102,33 @@ class MajorityClockTest {
         assertThat(clock.isConfirmed()).as("it has had a witness").isTrue();
     }
 
+    @ParameterizedTest
+    @ValueSource(longs = {DAYS, -DAYS})
+    void theLastAgreementStandsWhenTheOnlyOtherBrokerRestartsWithAWrongClock(long error) {
+        ask(2, 0);
+        ask(1);
+        ask(1);
+
+        ask(2);
+        ask(2, error);
+
+        assertThat(clock.isConfirmed()).isTrue();
+        assertThat(clock.error()).isEmpty();
+    }
+
+    @Test
+    void aClockThatWasSetWhileItsBrokerWasAloneHasNoWitness() {
+        ask(2, 0);
+        ask(1);
+        aheadSeconds = DAYS;
+        ask(1);
+        ask(1);
+
+        ask(2, 0);
+
+        assertThat(clock.isConfirmed()).isFalse();
+    }
+
     @Test
     void aClockThatWasFoundWrongIsNotBelievedWhenTheOtherBrokersLeave() {
         ask(2, 0);
