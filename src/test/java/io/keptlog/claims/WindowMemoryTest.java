@@ -38,11 +38,15 @@ class WindowMemoryTest {
         assertThat(bytes).isBetween(estimate * 6 / 10, estimate * 13 / 10);
     }
 
+    /** Measures what is freed, which leaves the rest of the heap only a moment to change. */
     private static long measure() {
-        long without = heapBytes();
-        ClaimMachine machine = retrying();
+        return heapBytesWith(retrying()) - heapBytes();
+    }
+
+    private static long heapBytesWith(ClaimMachine machine) {
         try {
-            return heapBytes() - without;
+            ManagementFactory.getMemoryMXBean().gc();
+            return heapBytes();
         } finally {
             Reference.reachabilityFence(machine);
         }
