@@ -30,6 +30,9 @@ public final class MajorityClock implements InstantSource {
     /** The last time on which several clocks agreed. For the thread that calls {@link #learn}. */
     private @Nullable Reading witnessed;
 
+    /** The earliest clock of a dispute that no majority has settled. For the same thread. */
+    private @Nullable Reading earliest;
+
     /** @param toleranceMillis how far the machine's clock may be from it */
     private record Agreement(Reading reading, long toleranceMillis) {
         boolean accepts(Instant own, Instant majority) {
@@ -44,8 +47,8 @@ public final class MajorityClock implements InstantSource {
 
     /**
      * Without a majority, the last agreement stands. A single witness is this broker alone, which has to believe its
-     * machine, unless that was found wrong and has not been set since. That belief ends when another clock differs,
-     * unless it still matches the last time on which several agreed.
+     * machine, unless that was found wrong, or ahead of another in a dispute, and has not been set since. That belief
+     * ends when another clock differs, unless it still matches the last time on which several agreed.
      *
      * @param voters how many were asked
      */
@@ -53,8 +56,9 @@ public final class MajorityClock implements InstantSource {
         long now = nanos.getAsLong();
         Agreement before = agreed;
         boolean wasWrong = before != null && before.toleranceMillis == RIGHT_AGAIN.toMillis();
-        if (voters == 1 && !wasWrong) {
+        if (voters == 1 && !wasWrong && !isAheadInDispute(now)) {
             agreed = new Agreement(new Reading(own.instant(), now), Long.MAX_VALUE);
+            earliest = null;
             return;
         }
         List<Instant> times = answers.stream()
@@ -68,8 +72,10 @@ public final class MajorityClock implements InstantSource {
             if (agreeing > voters / 2) {
                 majority = new Reading(median, now);
                 witnessed = majority;
+                earliest = null;
             } else if (agreeing < times.size() && !isWitnessed(majority, now)) {
                 agreed = null;
+                earliest = new Reading(times.getFirst(), now);
                 return;
             }
         }
@@ -78,6 +84,11 @@ public final class MajorityClock implements InstantSource {
             boolean right = next.accepts(own.instant(), majority.at(nanos.getAsLong()));
             agreed = new Agreement(majority, (right ? TOLERANCE : RIGHT_AGAIN).toMillis());
         }
+    }
+
+    /** The other broker may only be restarting, and this clock would expire its new messages meanwhile. */
+    private boolean isAheadInDispute(long now) {
+        return earliest != null && own.instant().isAfter(earliest.at(now).plus(TOLERANCE));
     }
 
     private boolean isWitnessed(@Nullable Reading belief, long now) {

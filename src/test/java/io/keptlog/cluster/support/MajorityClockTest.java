@@ -130,6 +130,41 @@ class MajorityClockTest {
     }
 
     @Test
+    void aClockThatStartedAheadOfAnotherIsNotBelievedWhenThatOneLeaves() {
+        aheadSeconds = DAYS;
+        ask(2, 0);
+
+        ask(2);
+        ask(1);
+        ask(1);
+        assertThat(clock.isConfirmed()).isFalse();
+        ask(2);
+        assertThat(clock.isConfirmed()).as("the other one is starting again").isFalse();
+
+        aheadSeconds = 0;
+        ask(1);
+        assertThat(clock.isConfirmed()).as("it has been set").isTrue();
+    }
+
+    @Test
+    void aClockIsBelievedWhenALaterOneLeaves() {
+        ask(2, DAYS);
+        ask(1);
+
+        assertThat(clock.isConfirmed()).isTrue();
+    }
+
+    @Test
+    void anEarlierClockIsForgottenOnceAMajorityAgrees() {
+        ask(2, -DAYS);
+        ask(2, 0);
+        ask(1);
+        aheadSeconds = DAYS;
+
+        assertThat(clock.error()).as("it is alone, and believes its machine").isEmpty();
+    }
+
+    @Test
     void aClockThatWasFoundWrongIsNotBelievedWhenTheOtherBrokersLeave() {
         ask(2, 0);
         aheadSeconds = DAYS;
