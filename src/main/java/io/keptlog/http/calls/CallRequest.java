@@ -24,7 +24,7 @@ final class CallRequest extends HttpServletRequestWrapper {
     private final Map<String, Object> attributes = new HashMap<>();
     private final ServletInputStream body;
 
-    /** Who sent the shared request. We read this before the calls start, because the request is not thread-safe. */
+    /** Copies the caller's details before the calls run in parallel, because a servlet request is not thread-safe. */
     record Sender(HttpServletRequest request, String address, @Nullable String credentials, @Nullable String agent) {
         static Sender of(HttpServletRequest request) {
             return new Sender(
