@@ -40,6 +40,7 @@ import io.keptlog.cluster.peer.PeerService;
 import io.keptlog.cluster.replication.AuditSettings;
 import io.keptlog.cluster.replication.ClusterReplication;
 import io.keptlog.cluster.replication.ReplicaAuditor;
+import io.keptlog.cluster.support.ClockWitnesses;
 import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.cluster.support.MajorityClock;
 import io.keptlog.cluster.support.NodeAddress;
@@ -65,6 +66,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -134,7 +136,12 @@ public final class BookKeeperStore implements AutoCloseable {
             ClusterSettings settings, ClusterMetadata metadata, LedgerClient client, InstantSource machineClock)
             throws IOException {
         this.machineClock = machineClock;
-        clock = new MajorityClock(machineClock, System::nanoTime);
+        // The ZooKeeper of nodes has no clock of its own.
+        clock = new MajorityClock(
+                machineClock,
+                System::nanoTime,
+                () -> ClockWitnesses.askOne(
+                        settings.nodes().isEmpty() ? metadata::time : deadline -> Optional.of(machineClock.instant())));
         this.metadata = metadata;
         this.client = client;
         keys = StartRetry.get(() -> new ClusterKeys(metadata, clock));

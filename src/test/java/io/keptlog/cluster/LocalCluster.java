@@ -7,6 +7,7 @@ import io.keptlog.cluster.dev.LocalBookie;
 import io.keptlog.cluster.dev.LocalZooKeeper;
 import io.keptlog.cluster.ledgers.PartitionStorage;
 import io.keptlog.cluster.ownership.Brokers;
+import io.keptlog.cluster.support.MajorityClock;
 import io.keptlog.domain.ClusterView.BookieView.JournalSync;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.Fitness.Cause;
@@ -234,6 +235,7 @@ public final class LocalCluster implements AutoCloseable {
         Awaitility.await("its share of the partitions, unless it only stands in")
                 .atMost(Duration.ofSeconds(60))
                 .until(() -> broker.logs().fitness().has(Cause.CLOCK_UNCONFIRMED)
+                        || ((MajorityClock) broker.clock()).isFarBehindStore()
                         || broker.replication().brokers().stream()
                                 .anyMatch(b -> b.name().equals(name)));
         return broker;

@@ -10,6 +10,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Shutdown;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -47,6 +48,7 @@ public final class ClusterMetadata implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(ClusterMetadata.class);
     public static final String ROOT = "/keptlog";
+    private static final String CLOCK = ROOT + "/clock";
     private static final int WAIT_MILLIS = 8_000;
     private static final int LISTING_MILLIS = 30_000;
     private static final long ASK_AGAIN_NANOS = 100_000_000;
@@ -150,6 +152,21 @@ public final class ClusterMetadata implements AutoCloseable {
             }
         }
         return false;
+    }
+
+    /** The clock of the store's leader, which dates every write. Empty if it has not answered before the deadline. */
+    public Optional<Instant> time(Deadline deadline) {
+        try {
+            Stat written = deadline.get(store.put(CLOCK, new byte[0], Optional.empty()));
+            if (written.getModificationTimestamp() == 0) {
+                // The answer to a creation has no date.
+                written = deadline.get(store.put(CLOCK, new byte[0], Optional.empty()));
+            }
+            return Optional.of(Instant.ofEpochMilli(written.getModificationTimestamp()));
+        } catch (ExecutionException | TimeoutException e) {
+            LOG.debug("the metadata store has not told its time: {}", e.toString());
+            return Optional.empty();
+        }
     }
 
     /** May miss the latest changes of other clients, because any server of the store may answer. */

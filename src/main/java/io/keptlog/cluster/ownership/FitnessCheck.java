@@ -184,14 +184,15 @@ public final class FitnessCheck implements AutoCloseable {
         }
         clock.error().map(this::ofWrongClock).ifPresent(found::add);
         if (!clock.isConfirmed()) {
-            boolean doubted = !isAlone() || isBehindAnotherClock();
+            boolean doubted = !isAlone() || isBehindAnotherClock() || clock.isFarBehindStore();
             found.add(new Finding(
                     doubted ? Cause.CLOCK_DOUBTED : Cause.CLOCK_UNCONFIRMED,
-                    subject + (doubted ? " leaves its partitions to the others and" : "")
+                    subject + (doubted ? " takes no partitions and" : "")
                             + " deletes nothing, because it finds no majority of clocks within "
-                            + MajorityClock.TOLERANCE.toSeconds()
-                            + " s of each other. Set the clocks of all machines; they need no restart."));
+                            + MajorityClock.TOLERANCE.toSeconds() + " s of each other." + aboutStore()
+                            + " Set the clocks of all machines; they need no restart."));
         }
+
         found.addAll(ofLastRound);
         return new Fitness(List.copyOf(found));
     }
@@ -205,11 +206,20 @@ public final class FitnessCheck implements AutoCloseable {
         boolean alone = isAlone();
         return new Finding(
                 alone ? Cause.CLOCK_WRONG_AND_ALONE : Cause.CLOCK_WRONG,
-                subject + " has a clock that is " + error.abs().plusMillis(500).toSeconds() + " s "
-                        + (error.isNegative() ? "behind" : "ahead of")
+                subject + " has a clock that is " + inWords(error)
                         + " the majority's, so it deletes nothing and "
                         + (alone ? "serves only until another one is fit." : "gives up its partitions.")
-                        + " Set its clock; it needs no restart.");
+                        + aboutStore() + " Set its clock; it needs no restart.");
+    }
+
+    private String aboutStore() {
+        return clock.storeLead()
+                .map(lead -> " The clock of ZooKeeper's leader is " + inWords(lead) + " its own.")
+                .orElse("");
+    }
+
+    private static String inWords(Duration lead) {
+        return lead.abs().plusMillis(500).toSeconds() + " s " + (lead.isNegative() ? "behind" : "ahead of");
     }
 
     private boolean isBehindAnotherClock() {

@@ -11,6 +11,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
+import java.util.function.Function;
 
 /** The machines whose majority decides what time it is. This one is asked like the others, if it is among them. */
 public interface ClockWitnesses extends AutoCloseable {
@@ -38,13 +39,16 @@ public interface ClockWitnesses extends AutoCloseable {
     /** Asks all at once. */
     static <W> Map<W, Optional<Reading>> askAll(
             Collection<W> witnesses, BiFunction<W, Deadline, Optional<Instant>> timeOf) {
-        Deadline deadline = Deadline.in(ANSWER);
         var asked = Maps.toMap(witnesses, witness -> CompletableFuture.supplyAsync(
-                        () -> timeOf.apply(witness, deadline)
-                                .map(time -> new Reading(time, System.nanoTime()))
-                                .filter(reading -> !deadline.passed()),
-                        Thread::startVirtualThread)
+                        () -> askOne(deadline -> timeOf.apply(witness, deadline)), Thread::startVirtualThread)
                 .completeOnTimeout(Optional.empty(), ANSWER.toMillis(), TimeUnit.MILLISECONDS));
         return Map.copyOf(Maps.transformValues(asked, CompletableFuture::join));
+    }
+
+    static Optional<Reading> askOne(Function<Deadline, Optional<Instant>> time) {
+        Deadline deadline = Deadline.in(ANSWER);
+        return time.apply(deadline)
+                .map(told -> new Reading(told, System.nanoTime()))
+                .filter(reading -> !deadline.passed());
     }
 }

@@ -9,6 +9,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,9 +24,16 @@ public final class MajorityClock implements InstantSource {
     /** A wrong clock must come this close, so that one at the limit does not move partitions back and forth. */
     private static final Duration RIGHT_AGAIN = Duration.ofSeconds(25);
 
+    /** So far, a broker without a majority follows a ZooKeeper that is ahead. Brokers accept each other's calls as far. */
+    private static final Duration FOLLOWED = Duration.ofMinutes(5);
+
     private final InstantSource own;
     private final LongSupplier nanos;
+    private final Supplier<Optional<Reading>> askStore;
     private volatile @Nullable Agreement agreed;
+
+    /** The last answer of ZooKeeper's clock, while this one is in doubt. */
+    private volatile @Nullable Reading store;
 
     /** The last time on which several clocks agreed. For the thread that calls {@link #learn}. */
     private @Nullable Reading witnessed;
@@ -40,27 +48,48 @@ public final class MajorityClock implements InstantSource {
         }
     }
 
-    public MajorityClock(InstantSource own, LongSupplier nanos) {
+    /** @param askStore reads ZooKeeper's clock, which costs a write, so it is asked only in doubt */
+    public MajorityClock(InstantSource own, LongSupplier nanos, Supplier<Optional<Reading>> askStore) {
         this.own = own;
         this.nanos = nanos;
+        this.askStore = askStore;
     }
 
     /**
-     * Without a majority, the last agreement stands. A single witness is this broker alone, which has to believe its
-     * machine, unless that was found wrong, or ahead of another in a dispute, and has not been set since. That belief
-     * ends when another clock differs, unless it still matches the last time on which several agreed.
+     * Without a majority, the last agreement stands. A single witness is this broker alone. It believes its machine if
+     * ZooKeeper's clock agrees, unless brokers found it wrong, or ahead of another in a dispute, and it has not been set
+     * since. That belief ends when another broker differs, unless it still matches the last time on which several agreed.
+     * ZooKeeper never outvotes a broker, because it may share its machine with the wrong one.
      *
      * @param voters how many were asked
      */
     public void learn(List<Reading> answers, int voters) {
-        long now = nanos.getAsLong();
         Agreement before = agreed;
         boolean wasWrong = before != null && before.toleranceMillis == RIGHT_AGAIN.toMillis();
-        if (voters == 1 && !wasWrong && !isAheadInDispute(now)) {
-            agreed = new Agreement(new Reading(own.instant(), now), Long.MAX_VALUE);
-            earliest = null;
-            return;
+        boolean onItsOwn = voters == 1 && !wasWrong && !isAheadInDispute(nanos.getAsLong());
+        if (!onItsOwn) {
+            count(answers, voters, wasWrong);
         }
+        if (voters > 0 && (!isConfirmed() || (onItsOwn && error().isPresent()))) {
+            askStore.get().ifPresent(reading -> consider(reading, onItsOwn));
+        } else {
+            store = null;
+        }
+    }
+
+    private void consider(Reading ofStore, boolean onItsOwn) {
+        store = ofStore;
+        var machine = new Reading(own.instant(), nanos.getAsLong());
+        if (onItsOwn && agree(machine.time(), ofStore.at(machine.atNanos()))) {
+            agreed = new Agreement(machine, TOLERANCE.toMillis());
+            earliest = null;
+        }
+    }
+
+    private void count(List<Reading> answers, int voters, boolean wasWrong) {
+        long now = nanos.getAsLong();
+        Agreement before = agreed;
+
         List<Instant> times = answers.stream()
                 .map(answer -> answer.at(now))
                 .sorted(Comparator.naturalOrder())
@@ -104,13 +133,28 @@ public final class MajorityClock implements InstantSource {
         Instant machine = own.instant();
         Agreement last = agreed;
         if (last == null) {
-            return machine;
+            // Either may be wrong, but only a date that is too early loses messages.
+            return machine.plus(storeLead()
+                    .filter(lead -> lead.isPositive() && lead.compareTo(FOLLOWED) <= 0)
+                    .orElse(Duration.ZERO));
         }
         Instant majority = last.reading.at(nanos.getAsLong());
         return last.accepts(machine, majority) ? machine : majority;
     }
 
-    /** False until a majority has agreed once. A broker that is alone counts as one; see {@link #learn}. */
+    /** How far ZooKeeper's clock is ahead of the machine's, or behind if negative; empty unless they are known to differ. */
+    public Optional<Duration> storeLead() {
+        return Optional.ofNullable(store)
+                .map(reading -> Duration.between(own.instant(), reading.at(nanos.getAsLong())))
+                .filter(lead -> lead.abs().compareTo(TOLERANCE) > 0);
+    }
+
+    /** Whether ZooKeeper's clock is further ahead than {@link #instant} follows it. */
+    public boolean isFarBehindStore() {
+        return storeLead().filter(lead -> lead.compareTo(FOLLOWED) > 0).isPresent();
+    }
+
+    /** False until a majority has agreed once. A broker that is alone and ZooKeeper count as one; see {@link #learn}. */
     public boolean isConfirmed() {
         return agreed != null;
     }

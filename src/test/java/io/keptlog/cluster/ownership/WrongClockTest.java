@@ -17,6 +17,7 @@ import io.keptlog.domain.Fault;
 import io.keptlog.domain.Fitness.Cause;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.archive.ArchiveService;
 import io.keptlog.service.retention.DeletionGuard;
@@ -85,7 +86,7 @@ class WrongClockTest {
     /** It would give new messages an old date, also in the seconds in which the other one starts or stops. */
     @Test
     void aBrokerThatIsBehindTakesNothingEvenIfNoOtherHasAShare(@TempDir Path directory) throws Exception {
-        ahead = Duration.ofMinutes(-2);
+        ahead = Duration.ofDays(-2);
         try (var cluster = new LocalCluster(directory, 2);
                 var behind =
                         cluster.startBroker("behind", null, () -> Instant.now().plus(ahead));
@@ -109,6 +110,32 @@ class WrongClockTest {
 
             Await.until("it takes the partition", PATIENCE, () -> owned(behind) == 1);
             assertThat(readAll(log(behind, first, 0), 0)).isEmpty();
+        }
+    }
+
+    /** The other broker may be frozen or stopped, and would expire the messages when it returns. */
+    @Test
+    void aBrokerThatIsAloneAndDaysBehindZooKeeperTakesNothing(@TempDir Path directory) throws Exception {
+        try (var cluster = new LocalCluster(directory, 2)) {
+            PartitionSpec spec;
+            try (var right = cluster.openBroker("right")) {
+                spec = log(right, createTopic(right, 1, Map.of()), 0).spec();
+            }
+            ahead = Duration.ofDays(-2);
+            try (var behind =
+                    cluster.startBroker("behind", null, () -> Instant.now().plus(ahead))) {
+                assertThatThrownBy(() -> behind.ownership().acquire(spec))
+                        .hasMessageContaining("The clock of ZooKeeper's leader is 1728");
+                assertThat(owned(behind)).isZero();
+
+                ahead = Duration.ZERO;
+
+                Await.until("it takes the partition", PATIENCE, () -> owned(behind) == 1);
+                Await.until(
+                        "it is fit",
+                        PATIENCE,
+                        () -> behind.logs().fitness().findings().isEmpty());
+            }
         }
     }
 

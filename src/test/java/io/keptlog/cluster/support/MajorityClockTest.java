@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.keptlog.cluster.support.ClockWitnesses.Reading;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -16,7 +18,19 @@ class MajorityClockTest {
 
     private long nanos;
     private long aheadSeconds;
-    private final MajorityClock clock = new MajorityClock(() -> truth().plusSeconds(aheadSeconds), () -> nanos);
+    private int storeReadings;
+
+    /** Null if ZooKeeper shares this machine's clock. */
+    private Long storeAheadSeconds;
+
+    private final MajorityClock clock =
+            new MajorityClock(() -> truth().plusSeconds(aheadSeconds), () -> nanos, this::askStore);
+
+    private Optional<Reading> askStore() {
+        storeReadings++;
+        return Optional.of(
+                new Reading(truth().plusSeconds(Objects.requireNonNullElse(storeAheadSeconds, aheadSeconds)), nanos));
+    }
 
     private Instant truth() {
         return Instant.parse("2027-01-01T00:00:00Z").plusNanos(nanos);
@@ -79,11 +93,67 @@ class MajorityClockTest {
     }
 
     @Test
-    void aBrokerThatIsAloneBelievesItsMachine() {
+    void aBrokerThatIsAloneBelievesAMachineThatWasSetTogetherWithZooKeepers() {
         ask(1);
         aheadSeconds = DAYS;
+        ask(1);
         assertThat(clock.isConfirmed()).isTrue();
         assertThat(clock.instant()).isEqualTo(truth().plusSeconds(DAYS));
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {DAYS, -DAYS})
+    void aBrokerThatIsAloneIgnoresAJumpUntilZooKeeperFollows(long jump) {
+        storeAheadSeconds = 0L;
+        ask(1);
+
+        aheadSeconds = jump;
+        assertThat(clock.instant()).isEqualTo(truth());
+        ask(1);
+        ask(1);
+        assertThat(clock.instant()).isEqualTo(truth());
+        assertThat(clock.error()).contains(Duration.ofSeconds(jump));
+
+        storeAheadSeconds = jump;
+        ask(1);
+        assertThat(clock.error()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {DAYS, -DAYS, 31, -31})
+    void aBrokerThatStartsAloneNeedsZooKeepersClock(long error) {
+        storeAheadSeconds = 0L;
+        aheadSeconds = error;
+        ask(1);
+        assertThat(clock.isConfirmed()).isFalse();
+        assertThat(clock.isFarBehindStore()).isEqualTo(error == -DAYS);
+
+        aheadSeconds = 0;
+        ask(1);
+        assertThat(clock.isConfirmed()).isTrue();
+    }
+
+    @Test
+    void aClockThatStartedBehindAnotherGivesNoEarlyDateWhenThatOneLeaves() {
+        storeAheadSeconds = 0L;
+        aheadSeconds = -120;
+        ask(2, 0);
+        ask(1);
+
+        assertThat(clock.isConfirmed()).isFalse();
+        assertThat(clock.instant()).isEqualTo(truth());
+    }
+
+    @Test
+    void zooKeeperIsNotAskedWhileTheMachineMatchesAnAgreement() {
+        storeAheadSeconds = DAYS;
+        ask(2, 0);
+        ask(1);
+        ask(1);
+
+        assertThat(storeReadings).isZero();
+        assertThat(clock.isConfirmed()).isTrue();
+        assertThat(clock.instant()).isEqualTo(truth());
     }
 
     @Test
@@ -160,6 +230,7 @@ class MajorityClockTest {
         ask(2, 0);
         ask(1);
         aheadSeconds = DAYS;
+        ask(1);
 
         assertThat(clock.error()).as("it is alone, and believes its machine").isEmpty();
     }
@@ -179,6 +250,7 @@ class MajorityClockTest {
         ask(1);
         ask(1);
         aheadSeconds = DAYS;
+        ask(1);
         assertThat(clock.error()).as("it was right again, and is alone").isEmpty();
     }
 
