@@ -25,7 +25,7 @@ try() {
 }
 
 part_tests() {
-    local release=(-Pci -Dincluded.tags=release -Dexcluded.tags=never)
+    local release=(-Pci -Dincluded.tags=release -Dexcluded.tags=never "-Dcarry.megabytes=$((minutes * 1000 / 6))")
     try "${maven[@]}" "${release[@]}" test
     try "${maven[@]}" "${release[@]}" verify "${no_unit_tests[@]}"
 }
