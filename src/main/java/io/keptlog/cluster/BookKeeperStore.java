@@ -66,7 +66,6 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
-import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -100,6 +99,7 @@ public final class BookKeeperStore implements AutoCloseable {
 
     private final InstantSource machineClock;
     private final MajorityClock clock;
+    private final BrokerClocks brokerClocks;
     private final FitnessCheck fitness;
     private final ClusterMetadata metadata;
     private final ClusterKeys keys;
@@ -136,12 +136,8 @@ public final class BookKeeperStore implements AutoCloseable {
             ClusterSettings settings, ClusterMetadata metadata, LedgerClient client, InstantSource machineClock)
             throws IOException {
         this.machineClock = machineClock;
-        // The ZooKeeper of nodes has no clock of its own.
         clock = new MajorityClock(
-                machineClock,
-                System::nanoTime,
-                () -> ClockWitnesses.askOne(
-                        settings.nodes().isEmpty() ? metadata::time : deadline -> Optional.of(machineClock.instant())));
+                machineClock, System::nanoTime, () -> ClockWitnesses.askOne(metadata::time), this::witnessedTimes);
         this.metadata = metadata;
         this.client = client;
         keys = StartRetry.get(() -> new ClusterKeys(metadata, clock));
@@ -167,6 +163,7 @@ public final class BookKeeperStore implements AutoCloseable {
                 CatalogValues.FORMAT);
         brokers = new Brokers(metadata, self, (int) settings.sessionTimeout().toMillis(), peers::abandon);
         queries = new BrokerQueries(peers, this::otherBrokers, executor);
+        brokerClocks = new BrokerClocks(peers, self.peerAddress(), machineClock, this::brokersWithClocks);
         fitness = NodeLogin.current()
                 .filter(login -> !settings.nodes().isEmpty())
                 .map(login -> new FitnessCheck(
@@ -174,11 +171,7 @@ public final class BookKeeperStore implements AutoCloseable {
                         clock,
                         new NodeClocks(self.name(), settings.nodes(), this::brokerNames, login),
                         "Node " + self.name()))
-                .orElseGet(() -> new FitnessCheck(
-                        brokers,
-                        clock,
-                        new BrokerClocks(peers, self.peerAddress(), machineClock, this::brokersWithClocks),
-                        "Broker " + self.name()));
+                .orElseGet(() -> new FitnessCheck(brokers, clock, brokerClocks, "Broker " + self.name()));
 
         bookieMonitor = new BookieMonitor(client.bookies(), executor);
         pendingBytes = new SharedBytes(settings.pendingBytesMax());
@@ -321,7 +314,7 @@ public final class BookKeeperStore implements AutoCloseable {
                 new PeerService(served, auditor::result),
                 ArchiveCalls.service(forArchive.answers()),
                 queries.service(),
-                BrokerClocks.service(machineClock));
+                BrokerClocks.service(machineClock, clock::witnessedTime));
         fitness.start();
         metadata.onChange(this::changed);
         // Before the first request, so that a new cluster or the last upgraded broker refuses none.
@@ -350,6 +343,10 @@ public final class BookKeeperStore implements AutoCloseable {
 
     private List<String> brokerNames() {
         return brokers.live().stream().map(Broker::name).toList();
+    }
+
+    private List<ClockWitnesses.Reading> witnessedTimes() {
+        return brokerClocks.askWitnessed();
     }
 
     /** One of an older release may not know the call. */

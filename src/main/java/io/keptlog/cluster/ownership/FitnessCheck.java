@@ -87,6 +87,11 @@ public final class FitnessCheck implements AutoCloseable {
         task.start(EVERY);
     }
 
+    /** See {@link MajorityClock#checkForPause}. */
+    void checkForPause() {
+        clock.checkForPause();
+    }
+
     private void askClocks() {
         Map<String, Optional<Reading>> answers = witnesses.ask();
         Map<String, Optional<Reading>> votes = Maps.filterKeys(answers, witnesses::votes);

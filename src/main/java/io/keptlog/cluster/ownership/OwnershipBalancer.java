@@ -107,6 +107,7 @@ public final class OwnershipBalancer implements AutoCloseable {
                     ownership.open().size());
             ownership.dropAll();
             router.forgetOtherOwners();
+            fitness.checkForPause();
             brokers.acknowledgeSessionLoss();
             return;
         }

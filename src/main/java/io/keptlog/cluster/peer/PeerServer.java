@@ -143,8 +143,8 @@ public final class PeerServer implements AutoCloseable {
         public <Q, A> ServerCall.Listener<Q> interceptCall(
                 ServerCall<Q, A> call, Metadata headers, ServerCallHandler<Q, A> next) {
             if (!secret.isProvenBy(headers)) {
-                String method = call.getMethodDescriptor().getFullMethodName();
-                if (method.equals(BrokerClocks.READ.getFullMethodName()) && secret.hasSigned(headers)) {
+                if (BrokerClocks.SERVICE.equals(call.getMethodDescriptor().getServiceName())
+                        && secret.hasSigned(headers)) {
                     // The proof may be an old one, so the connection stays unproven.
                     return next.startCall(call, headers);
                 }

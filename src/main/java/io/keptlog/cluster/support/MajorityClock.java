@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The time of a broker: its machine's while that agrees with the majority, and otherwise the majority's. That one is
  * carried forward by the monotonic clock, which nobody can set. So not even the first reading after a jump expires a
- * message or dates a new one. Thread-safe, but only one thread may call {@link #learn}.
+ * message or dates a new one. Both clocks stand still while a virtual machine is paused, so an agreed time can fall behind,
+ * but it never runs ahead. Thread-safe.
  */
 public final class MajorityClock implements InstantSource {
     /** Half of the shortest retention period of a queue. */
@@ -30,16 +31,20 @@ public final class MajorityClock implements InstantSource {
     private final InstantSource own;
     private final LongSupplier nanos;
     private final Supplier<Optional<Reading>> askStore;
+    private final Supplier<List<Reading>> askWitnessed;
     private volatile @Nullable Agreement agreed;
 
     /** The last answer of ZooKeeper's clock, while this one is in doubt. */
     private volatile @Nullable Reading store;
 
-    /** The last time on which several clocks agreed. For the thread that calls {@link #learn}. */
-    private @Nullable Reading witnessed;
+    /** The last time on which several brokers agreed. */
+    private volatile @Nullable Reading witnessed;
 
-    /** The earliest clock of a dispute that no majority has settled. For the same thread. */
+    /** The earliest clock of a dispute that no majority has settled. */
     private @Nullable Reading earliest;
+
+    /** Whether the machine may have been paused since the agreed time was last compared with another. */
+    private boolean mayLag;
 
     /** @param toleranceMillis how far the machine's clock may be from it */
     private record Agreement(Reading reading, long toleranceMillis) {
@@ -48,11 +53,21 @@ public final class MajorityClock implements InstantSource {
         }
     }
 
-    /** @param askStore reads ZooKeeper's clock, which costs a write, so it is asked only in doubt */
-    public MajorityClock(InstantSource own, LongSupplier nanos, Supplier<Optional<Reading>> askStore) {
+    /**
+     * Both suppliers are asked only in doubt.
+     *
+     * @param askStore reads ZooKeeper's clock, which costs a write
+     * @param askWitnessed reads the other brokers' {@link #witnessedTime}
+     */
+    public MajorityClock(
+            InstantSource own,
+            LongSupplier nanos,
+            Supplier<Optional<Reading>> askStore,
+            Supplier<List<Reading>> askWitnessed) {
         this.own = own;
         this.nanos = nanos;
         this.askStore = askStore;
+        this.askWitnessed = askWitnessed;
     }
 
     /**
@@ -63,24 +78,37 @@ public final class MajorityClock implements InstantSource {
      *
      * @param voters how many were asked
      */
-    public void learn(List<Reading> answers, int voters) {
+    public synchronized void learn(List<Reading> answers, int voters) {
         Agreement before = agreed;
         boolean wasWrong = before != null && before.toleranceMillis == RIGHT_AGAIN.toMillis();
         boolean onItsOwn = voters == 1 && !wasWrong && !isAheadInDispute(nanos.getAsLong());
         if (!onItsOwn) {
             count(answers, voters, wasWrong);
         }
-        if (voters > 0 && (!isConfirmed() || (onItsOwn && error().isPresent()))) {
+        if (voters > 0 && (mayLag || !isConfirmed() || (onItsOwn && error().isPresent()))) {
             askStore.get().ifPresent(reading -> consider(reading, onItsOwn));
         } else {
             store = null;
         }
     }
 
+    /** Call this when the session has ended, before the next is used. That is the only trace of a paused machine. */
+    public synchronized void checkForPause() {
+        mayLag = true;
+        askStore.get().ifPresent(reading -> consider(reading, false));
+    }
+
     private void consider(Reading ofStore, boolean onItsOwn) {
         store = ofStore;
-        var machine = new Reading(own.instant(), nanos.getAsLong());
-        if (onItsOwn && agree(machine.time(), ofStore.at(machine.atNanos()))) {
+        long now = nanos.getAsLong();
+        Agreement last = agreed;
+        if (mayLag && last != null && isLater(ofStore.at(now), last.reading.at(now))) {
+            agreed = null;
+            witnessed = null;
+        }
+        mayLag = false;
+        var machine = new Reading(own.instant(), now);
+        if (onItsOwn && agree(machine.time(), ofStore.at(now))) {
             agreed = new Agreement(machine, TOLERANCE.toMillis());
             earliest = null;
         }
@@ -89,7 +117,6 @@ public final class MajorityClock implements InstantSource {
     private void count(List<Reading> answers, int voters, boolean wasWrong) {
         long now = nanos.getAsLong();
         Agreement before = agreed;
-
         List<Instant> times = answers.stream()
                 .map(answer -> answer.at(now))
                 .sorted(Comparator.naturalOrder())
@@ -102,10 +129,15 @@ public final class MajorityClock implements InstantSource {
                 majority = new Reading(median, now);
                 witnessed = majority;
                 earliest = null;
-            } else if (agreeing < times.size() && !isWitnessed(majority, now)) {
-                agreed = null;
-                earliest = new Reading(times.getFirst(), now);
-                return;
+                mayLag = false;
+            } else if (agreeing < times.size()) {
+                if (majority == null || !(isWitnessed(majority, now) || isMatchedByAnother(majority.at(now), times))) {
+                    agreed = null;
+                    earliest = new Reading(times.getFirst(), now);
+                    return;
+                }
+                majority = latestWitnessed(majority, now);
+                witnessed = majority;
             }
         }
         if (majority != null) {
@@ -115,13 +147,40 @@ public final class MajorityClock implements InstantSource {
         }
     }
 
-    /** The other broker may only be restarting, and this clock would expire its new messages meanwhile. */
-    private boolean isAheadInDispute(long now) {
-        return earliest != null && own.instant().isAfter(earliest.at(now).plus(TOLERANCE));
+    /** If this machine's clock is wrong, a time that matches is another broker's. */
+    private boolean isMatchedByAnother(Instant belief, List<Instant> times) {
+        return error().isPresent() && times.stream().anyMatch(time -> agree(time, belief));
     }
 
-    private boolean isWitnessed(@Nullable Reading belief, long now) {
-        return belief != null && witnessed != null && agree(witnessed.at(now), belief.at(now));
+    /** If two brokers have carried an agreement forward to different times, the earlier one was paused. */
+    private Reading latestWitnessed(Reading mine, long now) {
+        return askWitnessed.get().stream()
+                .filter(other -> isLater(other.at(now), mine.at(now)))
+                .max(Comparator.comparing(other -> other.at(now)))
+                .orElse(mine);
+    }
+
+    /** The agreed time, if several brokers have agreed on it. */
+    public Optional<Instant> witnessedTime() {
+        long now = nanos.getAsLong();
+        return Optional.ofNullable(agreed)
+                .map(Agreement::reading)
+                .filter(belief -> isWitnessed(belief, now))
+                .map(belief -> belief.at(now));
+    }
+
+    /** The other broker may only be restarting, and this clock would expire its new messages meanwhile. */
+    private boolean isAheadInDispute(long now) {
+        return earliest != null && isLater(own.instant(), earliest.at(now));
+    }
+
+    private boolean isWitnessed(Reading belief, long now) {
+        Reading last = witnessed;
+        return last != null && agree(last.at(now), belief.at(now));
+    }
+
+    private static boolean isLater(Instant one, Instant other) {
+        return one.isAfter(other.plus(TOLERANCE));
     }
 
     private static boolean agree(Instant one, Instant other) {

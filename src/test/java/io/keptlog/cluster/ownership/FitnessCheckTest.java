@@ -63,7 +63,7 @@ class FitnessCheckTest {
                 () -> ALL.stream().collect(Collectors.toMap(Broker::peerAddress, other -> Optional.of(
                                 new ClockWitnesses.Reading(timeOf(other), System.nanoTime()))
                         .filter(reading -> !broken.contains(self.name() + other.name()))));
-        var clock = new MajorityClock(() -> timeOf(self), System::nanoTime, Optional::empty);
+        var clock = new MajorityClock(() -> timeOf(self), System::nanoTime, Optional::empty, List::of);
         return new FitnessCheck(brokers, clock, witnesses, "Broker " + self.name(), Duration.ZERO);
     }
 

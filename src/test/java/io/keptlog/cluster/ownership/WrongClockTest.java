@@ -12,6 +12,7 @@ import static org.mockito.Mockito.mock;
 
 import io.keptlog.cluster.BookKeeperStore;
 import io.keptlog.cluster.LocalCluster;
+import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Fault;
 import io.keptlog.domain.Fitness.Cause;
@@ -25,7 +26,9 @@ import io.keptlog.system.harness.Await;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -136,6 +139,28 @@ class WrongClockTest {
                         PATIENCE,
                         () -> behind.logs().fitness().findings().isEmpty());
             }
+        }
+    }
+
+    /** An agreed time that is behind ZooKeeper's is what a paused machine wakes with. */
+    @Test
+    void aBrokerComparesTheAgreedTimeWithZooKeepersWhenItsSessionHasEnded(@TempDir Path directory) throws Exception {
+        InstantSource late = () -> Instant.now().minusSeconds(120);
+        try (var cluster = new LocalCluster(directory, 2);
+                var broker = cluster.startBroker("paused", null, late);
+                var metadata = new ClusterMetadata(cluster.metadataUri(), 30_000)) {
+            try (var other = cluster.startBroker("other", null, late)) {
+                Await.until("they agree", PATIENCE, () -> Stream.of(broker, other)
+                        .allMatch(one -> one.logs().fitness().findings().isEmpty()));
+            }
+            assertThat(broker.clock().instant()).isBefore(Instant.now().minusSeconds(60));
+
+            metadata.children("/keptlog/brokers").forEach(id -> metadata.delete("/keptlog/brokers/" + id));
+
+            Await.until("it doubts its clock", PATIENCE, () -> broker.logs()
+                    .fitness()
+                    .has(Cause.CLOCK_UNCONFIRMED));
+            assertThat(broker.clock().instant()).isCloseTo(Instant.now(), within(Duration.ofSeconds(30)));
         }
     }
 

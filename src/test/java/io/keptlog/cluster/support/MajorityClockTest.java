@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.keptlog.cluster.support.ClockWitnesses.Reading;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.LongStream;
@@ -19,12 +20,16 @@ class MajorityClockTest {
     private long nanos;
     private long aheadSeconds;
     private int storeReadings;
+    private List<Reading> witnessedByOthers = List.of();
+
+    /** For so long the machine was paused, with both of its clocks. */
+    private long pausedSeconds;
 
     /** Null if ZooKeeper shares this machine's clock. */
     private Long storeAheadSeconds;
 
-    private final MajorityClock clock =
-            new MajorityClock(() -> truth().plusSeconds(aheadSeconds), () -> nanos, this::askStore);
+    private final MajorityClock clock = new MajorityClock(
+            () -> truth().plusSeconds(aheadSeconds), () -> nanos, this::askStore, () -> witnessedByOthers);
 
     private Optional<Reading> askStore() {
         storeReadings++;
@@ -33,7 +38,7 @@ class MajorityClockTest {
     }
 
     private Instant truth() {
-        return Instant.parse("2027-01-01T00:00:00Z").plusNanos(nanos);
+        return Instant.parse("2027-01-01T00:00:00Z").plusNanos(nanos).plusSeconds(pausedSeconds);
     }
 
     /** The first answer is this machine's, and the others' clocks are ahead by so many seconds. */
@@ -264,5 +269,74 @@ class MajorityClockTest {
         aheadSeconds = 29;
         ask(3, 0, 0);
         assertThat(clock.error()).isPresent();
+    }
+
+    private void pause(long seconds) {
+        pausedSeconds += seconds;
+        aheadSeconds -= seconds;
+    }
+
+    @Test
+    void aPausedMachineGivesNoEarlyDateInItsNextSession() {
+        storeAheadSeconds = 0L;
+        ask(2, 0);
+        pause(80);
+
+        clock.checkForPause();
+        assertThat(clock.instant()).isEqualTo(truth());
+        ask(1);
+        assertThat(clock.isConfirmed()).isFalse();
+        assertThat(clock.instant()).isEqualTo(truth());
+
+        aheadSeconds = 0;
+        ask(1);
+        assertThat(clock.isConfirmed()).isTrue();
+    }
+
+    @Test
+    void theAgreedTimeOutlastsASessionWithoutAPause() {
+        storeAheadSeconds = 0L;
+        ask(3, 0, 0);
+        aheadSeconds = DAYS;
+
+        clock.checkForPause();
+
+        assertThat(clock.instant()).isEqualTo(truth());
+    }
+
+    /** So it is with the second of three nodes, whose session may outlast the pause. */
+    @Test
+    void aPausedMachineTakesTheAgreedTimeOfAnotherBroker() {
+        ask(3, 0, 0);
+        pause(80);
+        witnessedByOthers = List.of(new Reading(truth(), nanos));
+
+        ask(3, 0);
+
+        assertThat(clock.instant()).isEqualTo(truth());
+        assertThat(clock.error()).contains(Duration.ofSeconds(-80));
+    }
+
+    @Test
+    void theAgreedTimeOfAPausedBrokerIsNotTaken() {
+        ask(3, 0, 0);
+        witnessedByOthers = List.of(new Reading(truth().minusSeconds(80), nanos));
+
+        ask(3, -80);
+
+        assertThat(clock.error()).isEmpty();
+        assertThat(clock.witnessedTime()).contains(truth());
+    }
+
+    @Test
+    void aBrokerThatWasAloneKeepsTheAgreedTimeWhenARightOneJoins() {
+        storeAheadSeconds = 0L;
+        ask(1);
+        aheadSeconds = DAYS;
+        ask(1);
+
+        ask(2, 0);
+
+        assertThat(clock.instant()).isEqualTo(truth());
     }
 }
