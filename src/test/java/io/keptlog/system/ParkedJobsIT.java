@@ -4,6 +4,7 @@ package io.keptlog.system;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.system.harness.Client;
+import io.keptlog.system.harness.MemoryGroup;
 import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.Shell;
@@ -34,17 +35,14 @@ import tools.jackson.databind.JsonNode;
 
 /**
  * The morning after, with the heap of a container of 512 MiB and through a SIGKILL: a partition full of scheduled, retrying and held jobs serves fresh
- * ones, and one command runs all dead letters again for one group. The full size also prints what parked jobs cost; {@code bench/run.sh --jobs} runs it.
+ * ones, and one command runs all dead letters again for one group. The full size runs the image's command in a real limit, and prints
+ * what parked jobs cost; {@code bench/run.sh --jobs} runs it.
  */
 @Tag("long")
 @Timeout(value = 1, unit = TimeUnit.HOURS)
 class ParkedJobsIT {
     private static final String[] CONTAINER = {
-        "-Xmx256m",
-        "-XX:+UseSerialGC",
-        "-XX:TrimNativeHeapInterval=10000",
-        "-XX:+ExitOnOutOfMemoryError",
-        "-Dkeptlog.write-timeout=30s"
+        "-Xmx256m", "-XX:+UseSerialGC", "-XX:+ExitOnOutOfMemoryError", "-Dkeptlog.write-timeout=30s"
     };
     private static final long ANONYMOUS_MAX_KIB = 448 << 10;
     private static final String MAILS = Client.topic("work", "mails");
@@ -55,6 +53,7 @@ class ParkedJobsIT {
     Path directory;
 
     private Supplier<ServerProcess> start;
+    private MemoryGroup container;
     private ServerProcess server;
     private Client root;
     private String sender;
@@ -62,7 +61,12 @@ class ParkedJobsIT {
 
     @AfterEach
     void stop() {
-        server.close();
+        if (server != null) {
+            server.close();
+        }
+        if (container != null) {
+            container.close();
+        }
     }
 
     @Test
@@ -81,7 +85,19 @@ class ParkedJobsIT {
     void fullSize() throws IOException {
         int parked = Integer.getInteger("jobs.parked", 1_002_000) / 3 * 3;
         int dead = Integer.getInteger("jobs.dead", 50_000);
-        start = () -> ServerProcess.startForMeasuring(directory.resolve("data"), CONTAINER);
+        container = MemoryGroup.make(512 << 20);
+        var image = new ArrayList<>(
+                container.inside(UnpackedJar.imageCommand(UnpackedJar.singleDirectory(), "ENTRYPOINT")));
+        image.addAll(List.of(
+                "--server.port=0",
+                ServerProcess.SHOW_PORT,
+                "--keptlog.write-timeout=30s",
+                "--keptlog.data-dir=" + directory.resolve("data")));
+        start = () -> {
+            server = ServerProcess.spawn(image, ServerProcess.ROOT, directory.resolve("log-" + System.nanoTime()));
+            server.awaitReady();
+            return server;
+        };
         begin();
         Cost startBefore = killAndServeAFreshJob();
         // Warms the compiler up.

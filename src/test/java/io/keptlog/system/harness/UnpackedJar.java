@@ -32,7 +32,12 @@ public final class UnpackedJar {
 
     /** The arguments between the JVM's settings and those of the program, for a single node or a command. Their cache is smaller than a cluster's. */
     public static List<String> command() {
-        return command(directory(System.getProperty("training", "1").split(" ", -1)[0] + " single"));
+        return command(singleDirectory());
+    }
+
+    /** As {@link #directory()}, with the cache of a single node. */
+    public static Path singleDirectory() {
+        return directory(System.getProperty("training", "1").split(" ", -1)[0] + " single");
     }
 
     /** A shell command that runs the program; its arguments follow. */
