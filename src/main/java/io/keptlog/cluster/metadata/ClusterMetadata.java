@@ -154,6 +154,12 @@ public final class ClusterMetadata implements AutoCloseable {
         return false;
     }
 
+    /** As {@link #time(Deadline)}, but waits as for any write, and then throws QUORUM_UNAVAILABLE. */
+    public Instant time() {
+        return time(Deadline.inMillis(WAIT_MILLIS))
+                .orElseThrow(() -> ClusterErrors.unavailable("The metadata store does not tell its time."));
+    }
+
     /** The clock of the store's leader, which dates every write. Empty if it has not answered before the deadline. */
     public Optional<Instant> time(Deadline deadline) {
         try {

@@ -4,6 +4,7 @@ package io.keptlog.cluster.ownership;
 import io.keptlog.cluster.metadata.ChangeWatch;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -92,6 +93,10 @@ public final class Brokers {
 
     PartitionLocks locks() {
         return locks;
+    }
+
+    Instant storeTime() {
+        return metadata.time();
     }
 
     SilenceReports silenceReports() {

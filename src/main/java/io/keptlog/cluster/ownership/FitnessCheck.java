@@ -87,9 +87,13 @@ public final class FitnessCheck implements AutoCloseable {
         task.start(EVERY);
     }
 
-    /** See {@link MajorityClock#checkForPause}. */
+    /**
+     * See {@link MajorityClock#checkForPause}.
+     *
+     * @throws KeptlogException QUORUM_UNAVAILABLE: call it again before the session is used
+     */
     void checkForPause() {
-        clock.checkForPause();
+        clock.checkForPause(brokers.storeTime());
     }
 
     private void askClocks() {
@@ -195,7 +199,10 @@ public final class FitnessCheck implements AutoCloseable {
                     subject + (doubted ? " takes no partitions and" : "")
                             + " deletes nothing, because it finds no majority of clocks within "
                             + MajorityClock.TOLERANCE.toSeconds() + " s of each other." + aboutStore()
-                            + " Set the clocks of all machines; they need no restart."));
+                            + " Set the clocks of all machines; they need no restart."
+                            + (brokers.live().size() == 1 && clock.storeLead().isEmpty()
+                                    ? " If they are right and this stays, start another broker or restart this one."
+                                    : "")));
         }
 
         found.addAll(ofLastRound);

@@ -43,11 +43,12 @@ public final class MajorityClock implements InstantSource {
     /** The earliest clock of a dispute that no majority has settled. */
     private @Nullable Reading earliest;
 
-    /** Whether the machine may have been paused since the agreed time was last compared with another. */
-    private boolean mayLag;
-
     /** @param toleranceMillis how far the machine's clock may be from it */
     private record Agreement(Reading reading, long toleranceMillis) {
+        boolean foundWrong() {
+            return toleranceMillis == RIGHT_AGAIN.toMillis();
+        }
+
         boolean accepts(Instant own, Instant majority) {
             return Math.abs(own.toEpochMilli() - majority.toEpochMilli()) <= toleranceMillis;
         }
@@ -80,33 +81,40 @@ public final class MajorityClock implements InstantSource {
      */
     public synchronized void learn(List<Reading> answers, int voters) {
         Agreement before = agreed;
-        boolean wasWrong = before != null && before.toleranceMillis == RIGHT_AGAIN.toMillis();
+        boolean wasWrong = before != null && before.foundWrong();
         boolean onItsOwn = voters == 1 && !wasWrong && !isAheadInDispute(nanos.getAsLong());
         if (!onItsOwn) {
             count(answers, voters, wasWrong);
         }
-        if (voters > 0 && (mayLag || !isConfirmed() || (onItsOwn && error().isPresent()))) {
+        if (voters > 0 && (!isConfirmed() || (onItsOwn && error().isPresent()))) {
             askStore.get().ifPresent(reading -> consider(reading, onItsOwn));
         } else {
             store = null;
         }
     }
 
-    /** Call this when the session has ended, before the next is used. That is the only trace of a paused machine. */
-    public synchronized void checkForPause() {
-        mayLag = true;
-        askStore.get().ifPresent(reading -> consider(reading, false));
+    /**
+     * Call this when the session has ended, before the next is used. That is the only trace of a paused machine.
+     *
+     * @param ofStore ZooKeeper's clock; if that is ahead, the agreed time no longer counts
+     */
+    public synchronized void checkForPause(Instant ofStore) {
+        long now = nanos.getAsLong();
+        Agreement last = agreed;
+        if (last == null || isLater(ofStore, last.reading.at(now))) {
+            store = new Reading(ofStore, now);
+            agreed = null;
+            witnessed = null;
+            if (last != null && last.foundWrong()) {
+                // ZooKeeper may be ahead together with this machine, and must not clear it.
+                earliest = last.reading;
+            }
+        }
     }
 
     private void consider(Reading ofStore, boolean onItsOwn) {
         store = ofStore;
         long now = nanos.getAsLong();
-        Agreement last = agreed;
-        if (mayLag && last != null && isLater(ofStore.at(now), last.reading.at(now))) {
-            agreed = null;
-            witnessed = null;
-        }
-        mayLag = false;
         var machine = new Reading(own.instant(), now);
         if (onItsOwn && agree(machine.time(), ofStore.at(now))) {
             agreed = new Agreement(machine, TOLERANCE.toMillis());
@@ -129,7 +137,6 @@ public final class MajorityClock implements InstantSource {
                 majority = new Reading(median, now);
                 witnessed = majority;
                 earliest = null;
-                mayLag = false;
             } else if (agreeing < times.size()) {
                 if (majority == null || !(isWitnessed(majority, now) || isMatchedByAnother(majority.at(now), times))) {
                     agreed = null;

@@ -282,7 +282,7 @@ class MajorityClockTest {
         ask(2, 0);
         pause(80);
 
-        clock.checkForPause();
+        clock.checkForPause(askStore().orElseThrow().time());
         assertThat(clock.instant()).isEqualTo(truth());
         ask(1);
         assertThat(clock.isConfirmed()).isFalse();
@@ -299,7 +299,7 @@ class MajorityClockTest {
         ask(3, 0, 0);
         aheadSeconds = DAYS;
 
-        clock.checkForPause();
+        clock.checkForPause(askStore().orElseThrow().time());
 
         assertThat(clock.instant()).isEqualTo(truth());
     }
@@ -338,5 +338,22 @@ class MajorityClockTest {
         ask(2, 0);
 
         assertThat(clock.instant()).isEqualTo(truth());
+    }
+
+    @Test
+    void aClockThatWasFoundAheadTogetherWithZooKeepersIsNotBelievedInTheNextSession() {
+        ask(2, 0);
+        aheadSeconds = DAYS;
+        ask(2, 0);
+        ask(1);
+
+        clock.checkForPause(askStore().orElseThrow().time());
+        ask(1);
+        ask(1);
+        assertThat(clock.isConfirmed()).isFalse();
+
+        aheadSeconds = 0;
+        ask(1);
+        assertThat(clock.isConfirmed()).as("both have been set").isTrue();
     }
 }
