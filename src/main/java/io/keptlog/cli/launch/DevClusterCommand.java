@@ -18,6 +18,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -193,8 +195,8 @@ public final class DevClusterCommand implements Callable<Integer> {
     // The commands of the child processes. Each prints "ready" and its address, and exits on SIGTERM or when its parent
     // is gone.
 
-    /** Runs until the parent closes its end of the pipe. */
-    private static int serve(AutoCloseable part, String ready) throws Exception {
+    /** Runs until the parent closes its end of the pipe, or the part has given up. */
+    private static int serve(AutoCloseable part, String ready, BooleanSupplier runs) throws Exception {
         var ended = new CountDownLatch(1);
         Runtime.getRuntime().addShutdownHook(new Thread(() -> close(part)));
         System.out.println("ready " + ready);
@@ -207,7 +209,12 @@ public final class DevClusterCommand implements Callable<Integer> {
             }
             ended.countDown();
         });
-        ended.await();
+        while (!ended.await(1, TimeUnit.SECONDS)) {
+            if (!runs.getAsBoolean()) {
+                System.err.println("It has given up, and the lines above say why.");
+                return 1;
+            }
+        }
         return 0;
     }
 
@@ -236,7 +243,7 @@ public final class DevClusterCommand implements Callable<Integer> {
             if (!server.has(LEDGERS)) {
                 LocalBookie.format(uri(host, server.port()));
             }
-            return serve(server, host + ":" + server.port());
+            return serve(server, host + ":" + server.port(), () -> true);
         }
     }
 
@@ -267,7 +274,7 @@ public final class DevClusterCommand implements Callable<Integer> {
         @Override
         public Integer call() throws Exception {
             var bookie = new LocalBookie(uri(zooKeeperHost, zooKeeperPort), directory, host, port, journalSync);
-            return serve(bookie, bookie.id());
+            return serve(bookie, bookie.id(), bookie::isAlive);
         }
     }
 
@@ -281,7 +288,8 @@ public final class DevClusterCommand implements Callable<Integer> {
 
         @Override
         public Integer call() throws Exception {
-            return serve(new LocalAutoRecovery(uri(zooKeeperHost, zooKeeperPort)), "autorecovery");
+            var recovery = new LocalAutoRecovery(uri(zooKeeperHost, zooKeeperPort));
+            return serve(recovery, "autorecovery", recovery::running);
         }
     }
 }

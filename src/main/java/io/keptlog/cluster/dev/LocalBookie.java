@@ -115,6 +115,11 @@ public final class LocalBookie implements AutoCloseable {
         return port;
     }
 
+    /** False once it has shut itself down, for example because it could not register in a new session. */
+    public boolean isAlive() {
+        return server.getBookieService().getServer().isRunning();
+    }
+
     /** The bookie's ID in the cluster. */
     public String id() {
         return id;

@@ -180,6 +180,14 @@ class WritableAgainIT {
                 while (probe.writtenNanos - back < 0 && !end.passed()) {
                     LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(50));
                     lastFailure = probe.lastFailure;
+                    for (String name : cluster.names("bookie")) {
+                        // It waits for a session timeout before it gives up, so it was not back yet.
+                        if (!cluster.part(name).alive()) {
+                            System.out.println(name + " has given up, and is started again");
+                            supervise(cluster.part(name));
+                            back = System.nanoTime();
+                        }
+                    }
                 }
             }
             Duration took = Duration.ofNanos(System.nanoTime() - back);
