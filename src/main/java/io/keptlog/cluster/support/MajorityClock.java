@@ -43,6 +43,9 @@ public final class MajorityClock implements InstantSource {
     /** The earliest clock of a dispute that no majority has settled. */
     private @Nullable Reading earliest;
 
+    /** The latest clock that was ahead while another broker shared the agreed time. It may be that of ZooKeeper's leader. */
+    private @Nullable Reading outvoted;
+
     /** @param toleranceMillis how far the machine's clock may be from it */
     private record Agreement(Reading reading, long toleranceMillis) {
         boolean foundWrong() {
@@ -96,12 +99,13 @@ public final class MajorityClock implements InstantSource {
     /**
      * Call this when the session has ended, before the next is used. That is the only trace of a paused machine.
      *
-     * @param ofStore ZooKeeper's clock; if that is ahead, the agreed time no longer counts
+     * @param ofStore ZooKeeper's clock; if that is ahead, and not known to be wrong, the agreed time no longer counts
      */
     public synchronized void checkForPause(Instant ofStore) {
         long now = nanos.getAsLong();
         Agreement last = agreed;
-        if (last == null || isLater(ofStore, last.reading.at(now))) {
+        boolean knownWrong = outvoted != null && agree(ofStore, outvoted.at(now));
+        if (last == null || (isLater(ofStore, last.reading.at(now)) && !knownWrong)) {
             store = new Reading(ofStore, now);
             agreed = null;
             witnessed = null;
@@ -133,20 +137,30 @@ public final class MajorityClock implements InstantSource {
         if (voters > 1 && !times.isEmpty()) {
             Instant median = times.get(times.size() / 2);
             long agreeing = times.stream().filter(time -> agree(median, time)).count();
-            if (agreeing > voters / 2) {
+            boolean shared = agreeing > voters / 2;
+            if (shared) {
                 majority = new Reading(median, now);
                 witnessed = majority;
                 earliest = null;
             } else if (agreeing < times.size()) {
-                if (majority == null || !(isWitnessed(majority, now) || isMatchedByAnother(majority.at(now), times))) {
+                shared = majority != null && isMatchedByAnother(majority.at(now), times);
+                if (majority == null || !(shared || isWitnessed(majority, now))) {
                     agreed = null;
                     earliest = new Reading(times.getFirst(), now);
                     return;
                 }
-                majority = latestWitnessed(majority, now);
+                List<Instant> others =
+                        askWitnessed.get().stream().map(other -> other.at(now)).toList();
+                Instant latest = latestOf(majority.at(now), others);
+                shared |= others.stream().anyMatch(other -> agree(other, latest));
+                majority = new Reading(latest, now);
                 witnessed = majority;
             }
+            if (shared && majority != null && (times.size() == voters || isLater(times.getLast(), majority.at(now)))) {
+                outvoted = new Reading(times.getLast(), now);
+            }
         }
+
         if (majority != null) {
             var next = new Agreement(majority, (wasWrong ? RIGHT_AGAIN : TOLERANCE).toMillis());
             boolean right = next.accepts(own.instant(), majority.at(nanos.getAsLong()));
@@ -160,10 +174,10 @@ public final class MajorityClock implements InstantSource {
     }
 
     /** If two brokers have carried an agreement forward to different times, the earlier one was paused. */
-    private Reading latestWitnessed(Reading mine, long now) {
-        return askWitnessed.get().stream()
-                .filter(other -> isLater(other.at(now), mine.at(now)))
-                .max(Comparator.comparing(other -> other.at(now)))
+    private static Instant latestOf(Instant mine, List<Instant> others) {
+        return others.stream()
+                .filter(time -> isLater(time, mine))
+                .max(Comparator.naturalOrder())
                 .orElse(mine);
     }
 

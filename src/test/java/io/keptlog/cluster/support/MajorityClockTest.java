@@ -344,7 +344,7 @@ class MajorityClockTest {
     void aClockThatWasFoundAheadTogetherWithZooKeepersIsNotBelievedInTheNextSession() {
         ask(2, 0);
         aheadSeconds = DAYS;
-        ask(2, 0);
+        ask(2);
         ask(1);
 
         clock.checkForPause(askStore().orElseThrow().time());
@@ -355,5 +355,53 @@ class MajorityClockTest {
         aheadSeconds = 0;
         ask(1);
         assertThat(clock.isConfirmed()).as("both have been set").isTrue();
+    }
+
+    /** Idempotency keys and leases would end at once, and scheduled jobs would come. */
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aLeaderThatIsKnownToBeAheadDoesNotEndTheAgreedTime(boolean thirdNodeWasThere) {
+        storeAheadSeconds = DAYS;
+        ask(3, 0, 0);
+        if (thirdNodeWasThere) {
+            ask(3, DAYS, 0);
+        } else {
+            witnessedByOthers = List.of(new Reading(truth(), nanos));
+            ask(3, DAYS);
+        }
+        ask(3);
+
+        clock.checkForPause(askStore().orElseThrow().time());
+        assertThat(clock.isConfirmed()).isTrue();
+
+        pause(80);
+        clock.checkForPause(askStore().orElseThrow().time());
+        assertThat(clock.isConfirmed()).as("a pause still shows").isFalse();
+    }
+
+    @Test
+    void theLeaderItselfKeepsTheAgreedTimeThatAnotherBrokerHasMatched() {
+        ask(2, 0);
+        aheadSeconds = DAYS;
+        ask(2, 0);
+        ask(1);
+
+        clock.checkForPause(askStore().orElseThrow().time());
+        ask(1);
+
+        assertThat(clock.instant()).isEqualTo(truth());
+        assertThat(clock.error()).contains(Duration.ofSeconds(DAYS));
+    }
+
+    @Test
+    void aBrokerThatIsAheadOfAPausedOneDoesNotHideThePause() {
+        storeAheadSeconds = 0L;
+        ask(2, 0);
+        pause(80);
+        ask(2, 0);
+
+        clock.checkForPause(askStore().orElseThrow().time());
+
+        assertThat(clock.instant()).isEqualTo(truth());
     }
 }
