@@ -197,5 +197,21 @@ public record DepthReport(long entries, List<DepthRange> ranges, @Nullable Entry
         public long messages() {
             return toOffset - fromOffset;
         }
+
+        public DepthRange beginningAt(long offset) {
+            return new DepthRange(
+                    Math.min(offset, toOffset),
+                    toOffset,
+                    ledgerId,
+                    firstEntry,
+                    lastEntry,
+                    policy,
+                    open,
+                    present,
+                    absent,
+                    unreachable,
+                    corrupt,
+                    lacking);
+        }
     }
 }

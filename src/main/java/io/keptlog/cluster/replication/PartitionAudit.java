@@ -172,7 +172,7 @@ final class PartitionAudit {
             }
             complete &= audit(partition, guaranteed, ledgerId, entries, turn);
         }
-        report(guaranteed, complete);
+        report(guaranteed, complete, partition.log().status().firstOffset());
         countRepairs(log, guaranteed, entries);
         hadTurn = true;
     }
@@ -348,13 +348,18 @@ final class PartitionAudit {
     }
 
     /** @param complete whether a check of all ledgers that were due has just ended */
-    private void report(boolean guaranteed, boolean complete) {
+    private void report(boolean guaranteed, boolean complete, long firstOffset) {
         DepthCounts counts = DepthCounts.NONE;
         var ranges = new ArrayList<DepthRange>();
         for (LedgerAudit ledger : ledgers.values()) {
             counts = counts.plus(ledger.counts());
             ranges.addAll(ledger.missing());
         }
+        // No entry before the oldest one tells where its messages begin.
+        ranges.replaceAll(
+                range -> range.present() == 0 && range.firstEntry() == 0 && range.ledgerId() == ledgers.firstKey()
+                        ? range.beginningAt(firstOffset)
+                        : range);
         ranges.stream().filter(range -> range.depth() == DepthRange.Depth.LOST).forEach(lost::report);
         KeptDepth before = result;
         var now = new KeptDepth(

@@ -442,6 +442,30 @@ class ReplicaRepairTest {
     }
 
     @Test
+    void theReportOfALostFirstEntryNamesItsOffset() throws Exception {
+        LedgerLog log = broker.create(spec, POLICY);
+        append(log, "kept ", 4);
+        awaitAllCopies(log);
+        log.close();
+        for (int i = 0; i < 3; i++) {
+            cluster.damage(i, "kept 0");
+        }
+        broker.awaitWritableBookies(3);
+
+        try (LedgerLog reopened = broker.reopen(spec, POLICY);
+                ReplicaAuditor auditor = startAuditor(reopened, true)) {
+            Awaitility.await("the report")
+                    .atMost(Duration.ofMinutes(1))
+                    .until(() -> auditor.result(spec) != null && !reports.stored.isEmpty());
+
+            assertThat(reports.stored).singleElement().satisfies(report -> {
+                assertThat(report.fromOffset()).isZero();
+                assertThat(report.toOffset()).isEqualTo(1);
+            });
+        }
+    }
+
+    @Test
     void youngEntriesOfAnOpenLedgerAreNotCheckedAndACheckContinuesWhereTheLastOneEnded() {
         // The clock stands still, so that the entries stay young however long the test takes.
         repair = new ReplicaRepair(
