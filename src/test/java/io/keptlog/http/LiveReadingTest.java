@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.keptlog.access.LoginThrottle;
 import io.keptlog.service.WaitingClients;
+import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.EventStream;
 import io.keptlog.system.harness.EventStream.Event;
@@ -64,6 +65,12 @@ class LiveReadingTest {
 
     private static List<Long> upTo(long end) {
         return LongStream.range(0, end).boxed().toList();
+    }
+
+    /** A stream that is still busy may go on for a second after its last check of the credentials. */
+    private void produceOnceItMustHaveChecked(String topic) {
+        Await.pause(1_000);
+        root.produce(topic, 0, "must not be read any more");
     }
 
     private static void ends(EventStream stream, String code) {
@@ -283,7 +290,7 @@ class LiveReadingTest {
             root.produce(topic, 0, "a");
             stream.expectOk().messages(1);
             root.as(token).delete("/users/logout").expect(204);
-            root.produce(topic, 0, "must not be read any more");
+            produceOnceItMustHaveChecked(topic);
             ends(stream, "unauthenticated");
         }
     }
@@ -295,8 +302,10 @@ class LiveReadingTest {
         String login = "Authorization: " + Client.basic(name, "a word");
         try (EventStream stream =
                 EventStream.open(port, topic + "/messages", login).expectOk()) {
+            root.produce(topic, 0, "a");
+            stream.messages(1);
             root.put("/users/" + name + "/permissions", "{'permissions': null}").expect(204);
-            root.produce(topic, 0, "must not be read any more");
+            produceOnceItMustHaveChecked(topic);
             ends(stream, "unauthorized");
         }
     }
