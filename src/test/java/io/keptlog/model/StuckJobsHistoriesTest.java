@@ -185,4 +185,41 @@ class StuckJobsHistoriesTest extends WrittenHistory {
         idle("2m");
         assertThat(show(group).at("/attention/0/reason").asString("")).isEqualTo("no_worker");
     }
+
+    @Test
+    void aScheduledJobThatWasRunEarlyKeepsItsAgeWhenItsTimeComes() {
+        Group group = group(topic("t0"), "g");
+        send(group.topic, "a", 400);
+        Decisions.byState(group, "retry", "scheduled");
+        assertThat(show(group).path("attention")).isEmpty();
+
+        idle("7m");
+
+        assertThat(show(group).at("/attention/0/reason").asString("")).isEqualTo("no_worker");
+    }
+
+    @Test
+    void carriedJobsOfAGroupThatHasNeverClaimedCountAsWaiting() {
+        Topic topic = topic("t0", "message_expiry", "60s");
+        send(topic, null, 20);
+        group(topic, "g", "start", "now", "keep_scheduled", "true");
+
+        idle("7m");
+
+        assertThat(model.api.get("/attention").at("/findings/0/reason").asString(""))
+                .isEqualTo("no_worker");
+    }
+
+    @Test
+    void eventsThatAGroupKeepsFromBeforeItsStartCountAsWaiting() {
+        Topic topic = topic("t0");
+        send(topic);
+        send(topic, null, 20);
+        group(topic, "g", "start", "now", "keep_scheduled", "true");
+
+        idle("7m");
+
+        assertThat(model.api.get("/attention").at("/findings/0/reason").asString(""))
+                .isEqualTo("no_worker");
+    }
 }

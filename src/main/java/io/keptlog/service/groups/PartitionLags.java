@@ -220,10 +220,7 @@ public final class PartitionLags {
                                 || (storedOffset != null && group.options().queue() != null))) {
                     requireTime(deadline);
                     claims = router.call(log.spec(), group.id(), new ClaimCall.Inspect(), deadline);
-                } else if (group != null
-                        && storedOffset == null
-                        && (next < status.visibleEnd() || catalog.state().findCarryLog(log.spec()) != null)
-                        && (thorough || isUnlikeTheRest(next) || isUnlikeTheRest(firstJob(group)))) {
+                } else if (group != null && storedOffset == null && offsetsMayMislead(group, next)) {
                     claims = beforeFirstClaim(group);
                 }
                 if (claims != null) {
@@ -279,6 +276,16 @@ public final class PartitionLags {
                     claims,
                     failure != null || claims == null ? failure : claims.hindrance(),
                     holder);
+        }
+
+        /** Whether a group that has never claimed may have other jobs than the messages from its start on. */
+        private boolean offsetsMayMislead(GroupEntry group, long next) {
+            return catalog.state().findCarryLog(log.spec()) != null
+                    || (next < status.visibleEnd()
+                            && (thorough
+                                    || group.options().keepScheduled()
+                                    || isUnlikeTheRest(next)
+                                    || isUnlikeTheRest(firstJob(group))));
         }
 
         private boolean waitsForLimit(GroupEntry group, Progress claims) {
@@ -384,6 +391,7 @@ public final class PartitionLags {
                     : sightings.get(key, unused -> new Sightings());
             long seenMillis = seen == null ? 0 : seen.seenForMillis(offset, status.visibleEnd(), now.millis());
             boolean isInDelayWithoutDate = known.appendMillis > nowMillis && seenMillis < delayMillis;
+            boolean wasEarly = counted == Counted.READY && seen != null && seen.wasEarly(offset, isEarly);
             if (isEarly || (counted == Counted.READY && isInDelayWithoutDate)) {
                 return seenMillis;
             }
@@ -396,7 +404,7 @@ public final class PartitionLags {
             long sinceMillis = claiming == null
                     ? appendMillis
                     : Math.max(appendMillis + claiming.delayMillis(), known.deliverAtMillis);
-            return Math.max(0, nowMillis - sinceMillis);
+            return Math.max(wasEarly ? seenMillis : 0, nowMillis - sinceMillis);
         }
     }
 }

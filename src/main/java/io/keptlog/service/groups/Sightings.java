@@ -16,6 +16,16 @@ final class Sightings {
     /** When the log had each end offset, on the monotonic clock, because the wall clock may be set again. */
     private final NavigableMap<Long, Long> millisByEnd = new TreeMap<>();
 
+    private long earlyOffset = -1;
+
+    /** Whether this job has been seen ready before its own time. It then keeps its age when that time comes. */
+    synchronized boolean wasEarly(long offset, boolean isEarlyNow) {
+        if (isEarlyNow) {
+            earlyOffset = offset;
+        }
+        return earlyOffset == offset;
+    }
+
     /** Notes the log's end, and returns for how long the message at an earlier offset is known to have been there. */
     synchronized long seenForMillis(long offset, long endOffset, long nowMillis) {
         millisByEnd.putIfAbsent(endOffset, nowMillis);
