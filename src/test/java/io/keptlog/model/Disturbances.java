@@ -46,6 +46,7 @@ final class Disturbances {
     static void setClockBack(Model model, Duration time) {
         long before = model.latest();
         model.trace.note("the clock goes back by " + time);
+        model.topics().flatMap(Topic::messages).forEach(message -> message.wasDue |= message.dueMillis <= model.now());
         model.node().machine.setClockBy(time.negated());
         model.topics()
                 .flatMap(Topic::messages)

@@ -144,7 +144,7 @@ final class Group {
         Set<Message> readable = topic.messages().findAny().isEmpty() ? Set.of() : topic.readForAll();
         jobs().filter(job -> job.doubts == 0 && job.message.stored)
                 .filter(job -> (readable.contains(job.message) && !mayMeetADeletion())
-                        || (job.message.dueMillis > topic.model.now() && !topic.madeForQueue))
+                        || (job.message.dueMillis > topic.model.now() && !job.message.wasDue && !topic.madeForQueue))
                 .forEach(job -> job.owe(true));
     }
 

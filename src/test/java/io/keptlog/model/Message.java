@@ -30,6 +30,9 @@ final class Message {
     /** Its own time of delivery, or 0. */
     long dueMillis;
 
+    /** Its time had come before the clock was set back, so it may have expired. */
+    boolean wasDue;
+
     /** The delay of a queue can give it such a time too. */
     boolean mayHaveTime;
 

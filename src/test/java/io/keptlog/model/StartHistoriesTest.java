@@ -91,4 +91,14 @@ class StartHistoriesTest extends WrittenHistory {
         idle("15m");
         assertThat(work(queue)).containsExactly(first);
     }
+
+    @Test
+    void aNewGroupIsNotOwedAnEventThatExpiredBeforeTheClockWasSetBack() {
+        Topic topic = topic("t0", "message_expiry", "60s");
+        send(topic, null, 1);
+        idle("1h");
+        Disturbances.setClockBack(model, Duration.ofDays(2));
+
+        assertThat(work(group(topic, "g", "order", "none"))).isEmpty();
+    }
 }
