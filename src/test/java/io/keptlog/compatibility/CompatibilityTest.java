@@ -4,6 +4,9 @@ package io.keptlog.compatibility;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.Keptlog;
+import io.keptlog.cluster.BookKeeperStore;
+import io.keptlog.cluster.support.ClockWitnesses.Reading;
+import io.keptlog.cluster.support.MajorityClock;
 import io.keptlog.service.users.UserService.PasswordHashing;
 import io.keptlog.storage.file.BootId;
 import io.keptlog.system.harness.Client;
@@ -160,6 +163,12 @@ class CompatibilityTest {
         application.addInitializers(context -> context.getBeanFactory().addBeanPostProcessor(new BeanPostProcessor() {
             @Override
             public Object postProcessAfterInitialization(Object bean, String name) {
+                if (bean instanceof BookKeeperStore broker) {
+                    // ZooKeeper has today's time. The broker goes by its own only if a majority has outvoted that.
+                    var then = new Reading(clock.instant(), System.nanoTime());
+                    var today = new Reading(Instant.now(), System.nanoTime());
+                    ((MajorityClock) broker.clock()).learn(List.of(then, then, today), 3);
+                }
                 return name.equals("instantSource") ? clock : bean;
             }
         }));
