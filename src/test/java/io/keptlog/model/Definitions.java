@@ -79,7 +79,7 @@ final class Definitions {
         return model.groups()
                 .filter(group -> change.path("name").asString().endsWith("/" + group.name))
                 .anyMatch(group -> change.path("details").valueStream().allMatch(detail -> switch (detail.asString()) {
-                    case "protects_jobs=true" -> !group.protects || group.topic.inherited;
+                    case "protects_jobs=true" -> !group.protects;
                     case "sends with your permissions" -> model.aUserHasLeft;
                     default -> false;
                 }));

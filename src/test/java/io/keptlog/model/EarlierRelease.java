@@ -4,6 +4,7 @@ package io.keptlog.model;
 import io.keptlog.model.server.Machine;
 import io.keptlog.model.server.Server;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -21,7 +22,7 @@ import java.util.zip.ZipFile;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** A history that begins with what an earlier release has stored. The jobs that this release listed are owed. */
+/** A history that begins with what an earlier release has stored. The jobs that this release listed are owed if their group protects them. */
 record EarlierRelease(Path answers, String stream) {
     private static final Path SETS = Path.of("src/test/resources/compatibility");
     private static final List<String> STREAMS = List.of("first", "first-letters");
@@ -31,7 +32,11 @@ record EarlierRelease(Path answers, String stream) {
     /** No job of a set has had more. */
     static final int DELIVERIES_MAX = 3;
 
-    static EarlierRelease choose(Dice dice) throws IOException {
+    static EarlierRelease of(String commit, String stream) {
+        return new EarlierRelease(SETS.resolve(commit).resolve("stopped.answers"), stream);
+    }
+
+    static EarlierRelease choose(Dice dice) {
         var withJobs = new ArrayList<EarlierRelease>();
         try (Stream<Path> files = Files.walk(SETS)) {
             for (Path file : files.filter(one -> one.endsWith("killed.answers") || one.endsWith("stopped.answers"))
@@ -44,6 +49,8 @@ record EarlierRelease(Path answers, String stream) {
                         .distinct()
                         .forEach(stream -> withJobs.add(new EarlierRelease(file, stream)));
             }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
         return dice.pick(withJobs.stream());
     }
@@ -79,9 +86,12 @@ record EarlierRelease(Path answers, String stream) {
                         .filter(one -> one.name.equals(path.group(3)))
                         .findAny()
                         .orElseThrow();
-                JsonMapper.shared().readTree(line).at("/answer/jobs").forEach(event -> group.job(
-                                message(group.topic, event))
-                        .owe(true));
+                for (JsonNode event : JsonMapper.shared().readTree(line).at("/answer/jobs")) {
+                    Job job = group.job(message(group.topic, event));
+                    if (group.protects) {
+                        job.owe(true);
+                    }
+                }
             }
         }
         for (Job job : model.jobs()) {
@@ -120,8 +130,9 @@ record EarlierRelease(Path answers, String stream) {
                 }
             });
             var group = new Group(topic, one.path("name").asString(), options);
-            group.protects = true;
-            group.claimed = true;
+            // No set has a group without options that has claimed.
+            group.protects = !options.isEmpty();
+            group.claimed = group.protects;
             if (options.containsKey("dead_letter_topic")) {
                 topic(model, options.get("dead_letter_topic")).groups.stream()
                         .filter(other -> group.isQueue() && other.isQueue())
@@ -136,7 +147,12 @@ record EarlierRelease(Path answers, String stream) {
     private static Message message(Topic topic, JsonNode event) {
         String payload = Message.payloadOf(event);
         Message message = topic.inherit(payload, event.path("key").asString(null));
-        message.mayHaveTime |= event.has("deliver_at");
+        if (event.has("deliver_at")) {
+            message.mayHaveTime = true;
+            message.dueMillis = Math.max(
+                    message.dueMillis,
+                    Instant.parse(event.path("deliver_at").asString()).toEpochMilli());
+        }
         return message;
     }
 }

@@ -56,8 +56,7 @@ final class Groups {
 
     /** Only a reset discards jobs, so a group that protects them is still owed what it was. */
     static void changeStart(Model model, Dice dice) {
-        // No reply says whether a group of an earlier release protects its jobs, if it has no options.
-        Group group = dice.pick(model.groups().filter(one -> !one.topic.inherited || !one.options.isEmpty()));
+        Group group = dice.pick(model.groups());
         String start = dice.of("now", "now", "first", "10s");
         if (!group.protects && !start.equals("first")) {
             group.jobs().forEach(Job::mayBeFinished);

@@ -45,10 +45,11 @@ final class History {
 
     static Outcome simulate(Swarm swarm, List<Swarm.Step> steps) {
         boolean archives = steps.stream().anyMatch(step -> step.operation() == Operation.RESTORE);
-        return simulate(swarm, archives, model -> take(model, steps));
+        EarlierRelease release = swarm.has("upgrade", 25) ? EarlierRelease.choose(new Dice(swarm.seed())) : null;
+        return simulate(swarm, release, archives, model -> take(model, steps));
     }
 
-    static Outcome simulate(Swarm swarm, boolean archives, Consumer<Model> steps) {
+    static Outcome simulate(Swarm swarm, @Nullable EarlierRelease release, boolean archives, Consumer<Model> steps) {
         var trace = new Trace();
         var settings = new TreeMap<String, String>();
         if (archives) {
@@ -57,16 +58,20 @@ final class History {
         }
         trace.step("START " + settings);
         try {
-            simulate(swarm, steps, settings, trace);
+            simulate(swarm, release, steps, settings, trace);
             return new Outcome(trace, null);
         } catch (AssertionError | RuntimeException | IOException e) {
             return new Outcome(trace, e);
         }
     }
 
-    private static void simulate(Swarm swarm, Consumer<Model> steps, Map<String, String> settings, Trace trace)
+    private static void simulate(
+            Swarm swarm,
+            @Nullable EarlierRelease release,
+            Consumer<Model> steps,
+            Map<String, String> settings,
+            Trace trace)
             throws IOException {
-        EarlierRelease release = swarm.has("upgrade", 25) ? EarlierRelease.choose(new Dice(swarm.seed())) : null;
         var machine = new Machine(swarm.seed(), release == null ? BEGIN : release.time());
         if (release != null) {
             trace.note("on the data of " + release.answers() + ", stream " + release.stream());

@@ -133,6 +133,12 @@ final class Resets {
     static void storeOffset(Model model, Dice dice) {
         Group group = dice.pick(model.groups());
         Message last = dice.pick(group.topic.read().stream().filter(message -> message.synced && !message.copy));
+        String unused = storeOffset(group, last);
+    }
+
+    /** Returns the warnings. */
+    static String storeOffset(Group group, Message last) {
+        Model model = group.topic.model;
         int crashes = model.crashes;
         boolean troubled = model.isTroubled();
         Reply reply = model.api
@@ -170,6 +176,7 @@ final class Resets {
                 job.mayComeAgain();
             }
         });
+        return reply.header("Keptlog-Warning");
     }
 
     static void deleteOffset(Model model, Dice dice) {

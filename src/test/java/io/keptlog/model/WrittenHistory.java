@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.InvocationInterceptor;
@@ -43,11 +44,17 @@ public abstract class WrittenHistory {
     public static String runLoaded(String type, String method) throws ReflectiveOperationException {
         var test = (WrittenHistory) ReflectionSupport.newInstance(Class.forName(type));
         Method steps = test.getClass().getDeclaredMethod(method);
-        History.Outcome outcome = History.simulate(Swarm.NOTHING, test.archives(), model -> {
+        History.Outcome outcome = History.simulate(Swarm.NOTHING, test.release(), test.archives(), model -> {
             test.model = model;
             ReflectionSupport.invokeMethod(steps, test);
         });
         return outcome.failure() == null ? "" : outcome.report();
+    }
+
+    /** Null for a server that begins empty. */
+    @Nullable
+    EarlierRelease release() {
+        return null;
     }
 
     boolean archives() {
