@@ -260,16 +260,25 @@ final class ClaimState {
         for (long offset : change.offsets().toArray()) {
             if (window.get(offset) != null) {
                 window.update(offset, job -> {
+                    job.dueMillis = dueMillis(job, to, wallMillis);
                     job.phase = to.phase();
                     job.deliveries = to.deliveries();
                     job.alone = to.alone();
                     job.mark = to.mark();
-                    // One more, because the clock is rounded down.
-                    job.dueMillis = to.phase() == Phase.BACKOFF ? wallMillis + to.delayMillis() + 1 : 0;
                     job.reason = to.reason();
                 });
             }
         }
+    }
+
+    private static long dueMillis(Job job, DeliveryState to, long wallMillis) {
+        if (to.phase() == Phase.BACKOFF) {
+            // One more, because the clock is rounded down.
+            return wallMillis + to.delayMillis() + 1;
+        }
+        // A job that a worker gives back keeps the age of its message, so that giving it back for ever is noticed.
+        boolean retried = to.phase() == Phase.WAITING && job.phase != Phase.WAITING && !job.phase.isRunning();
+        return retried ? wallMillis : 0;
     }
 
     private void lease(Change.Leased change, long wallMillis) {

@@ -34,7 +34,7 @@ final class Job {
     boolean alone;
 
     Mark mark = Mark.UNTOUCHED;
-    /** The Unix time at which its back-off, its schedule or the lease of its receive ends or has ended; 0 if it had none. */
+    /** The Unix time at which its back-off, its schedule or the lease of its receive ends or has ended, or at which an operator has retried it; otherwise 0. */
     long dueMillis;
     /** The receiver. Valid only while it is {@link Phase#RECEIVED}. */
     int userId;

@@ -84,7 +84,8 @@ final class ProgressReport {
                 ? Long.MAX_VALUE
                 : Math.max(machine.intake.nextOffset(), machine.state().start().offset());
         for (Job job : waiting) {
-            if (job.dueMillis == 0) {
+            // A time that is ahead comes from before the clock was set back.
+            if (job.dueMillis == 0 || job.dueMillis > machine.now().wallMillis()) {
                 firstOffset = Math.min(firstOffset, job.offset);
             } else {
                 dueMillis = Math.min(dueMillis, job.dueMillis);

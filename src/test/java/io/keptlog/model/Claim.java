@@ -59,7 +59,7 @@ record Claim(Group group, String path, List<Job> jobs, List<Long> offsets) imple
             acknowledge(jobs.subList(0, 1), Map.of("offsets", offsets.subList(0, 1)));
         }
         switch (dice.below(6)) {
-            case 0 -> release(Map.of("outcome", "return"));
+            case 0 -> giveBack();
             case 1 -> retryIn(group.topic.model.swarm.seconds(dice, Swarm.LONGEST_SECONDS));
             case 2, 3 -> release(Map.of("reason", "failed", "detail", "a stack trace"));
             default -> {
@@ -67,6 +67,10 @@ record Claim(Group group, String path, List<Job> jobs, List<Long> offsets) imple
                 release(Map.of("outcome", "reject"));
             }
         }
+    }
+
+    void giveBack() {
+        release(Map.of("outcome", "return"));
     }
 
     private void release(Map<String, String> body) {

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.model.server.Server.Ending;
 import java.time.Duration;
+import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** A job that may run does run, and one that is stuck is reported. */
@@ -196,6 +198,100 @@ class StuckJobsHistoriesTest extends WrittenHistory {
         idle("7m");
 
         assertThat(show(group).at("/attention/0/reason").asString("")).isEqualTo("no_worker");
+    }
+
+    @Test
+    void jobsThatTwoGroupsHaveRunEarlyKeepTheirAges() {
+        Topic topic = topic("t0");
+        List<Group> groups = List.of(group(topic, "a"), group(topic, "b"));
+        send(topic, "a", 400);
+        send(topic, "b", 400);
+        for (int i = 0; i < groups.size(); i++) {
+            retry(groups.get(i), i);
+            assertThat(show(groups.get(i)).path("attention")).isEmpty();
+        }
+
+        idle("7m");
+
+        assertThat(groups).allSatisfy(group -> assertThat(readyAge(group)).isBetween(420.0, 425.0));
+    }
+
+    @Test
+    void jobsThatWereRunEarlyAndReturnedAreStillReportedWhenTheirTimeComes() {
+        Topic topic = topic("t0");
+        List<Group> groups = List.of(group(topic, "a"), group(topic, "b"));
+        send(topic, "a", 400);
+        send(topic, "b", 400);
+        for (int i = 0; i < groups.size(); i++) {
+            retry(groups.get(i), i);
+            ((Claim) Workers.poll(groups.get(i), 1)).giveBack();
+            assertThat(show(groups.get(i)).path("attention")).isEmpty();
+        }
+
+        idle("7m");
+
+        assertThat(groups).allSatisfy(group -> assertThat(readyAge(group)).isGreaterThanOrEqualTo(420));
+    }
+
+    @Test
+    void aJobThatIsRunEarlyWaitsFromThenOn() {
+        Group group = group(topic("t0"), "g");
+        send(group.topic, "a", 3_000);
+        send(group.topic, "b", 3_000);
+        retry(group, 0);
+        assertThat(show(group).path("attention")).isEmpty();
+        assertThat(work(group)).hasSize(1);
+        idle("7m");
+
+        retry(group, 1);
+
+        assertThat(show(group).path("attention")).isEmpty();
+        idle("2m");
+        model.node().end(Ending.KILL);
+        model.node().start();
+        assertThat(readyAge(group)).isBetween(120.0, 125.0);
+    }
+
+    @Test
+    void aRetriedDeadLetterWaitsFromItsRetryOn() {
+        Group group = group(topic("t0"), "g", "max_deliveries", "1");
+        send(group.topic);
+        failAll(group);
+        idle("1h");
+
+        decide(group, "retry");
+
+        assertThat(show(group).path("attention")).isEmpty();
+        idle("2m");
+        assertThat(readyAge(group)).isBetween(120.0, 125.0);
+    }
+
+    @Test
+    void aJobThatWasDueBeforeTheClockWasSetBackIsStillReported() {
+        Group group = group(topic("t0"), "g", "max_deliveries", "1");
+        send(group.topic);
+        failAll(group);
+        decide(group, "retry");
+        Disturbances.setClockBack(model, Duration.ofDays(2));
+        assertThat(show(group).path("attention")).isEmpty();
+
+        idle("7m");
+
+        assertThat(show(group).at("/attention/0/reason").asString("")).isEqualTo("no_worker");
+    }
+
+    private void retry(Group group, long offset) {
+        group.jobs().forEach(Job::mayBeRetried);
+        model.api
+                .http(
+                        "POST",
+                        group.path + "/jobs/retry",
+                        Map.of("jobs", List.of(Map.of("partition_id", 0, "offset", offset))))
+                .insist();
+    }
+
+    private double readyAge(Group group) {
+        return show(group).required("ready_age_seconds").asDouble();
     }
 
     @Test

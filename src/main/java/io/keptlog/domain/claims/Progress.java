@@ -57,7 +57,7 @@ public record Progress(
      * The jobs that wait for a worker. The last two components are {@link Long#MAX_VALUE} if there is no such job.
      *
      * @param dueRetries retrying jobs whose pause is over
-     * @param dueMillis the earliest Unix time at which the pause, schedule or lease of one of them has ended
+     * @param dueMillis the earliest Unix time at which one of them was retried, or its pause, schedule or lease has ended
      * @param firstOffset of those that have no such time, and have waited since their message was due. It may lie behind the log
      */
     public record Backlog(int dueRetries, long dueMillis, long firstOffset) {}
