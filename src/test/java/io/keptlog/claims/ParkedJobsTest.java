@@ -27,6 +27,8 @@ import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.ClaimLog;
 import io.keptlog.storage.ClaimRecord;
 import io.keptlog.storage.Format;
+import io.keptlog.system.harness.Await;
+import java.time.Duration;
 import java.util.List;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
@@ -256,7 +258,11 @@ class ParkedJobsTest {
         node.restart(false);
         produce(100_000, node.wallMillis + HOUR, i -> "k" + i);
         node.produce("fresh");
-        assertThat(node.claim(1).isEmpty()).isTrue();
+        // One claim reads only for a moment.
+        Await.until("the group has read up to its limit", Duration.ofMinutes(1), () -> {
+            assertThat(node.claim(1).isEmpty()).isTrue();
+            return node.progress().hindrance() != null;
+        });
         assertThat(node.progress().hindrance()).contains("memory for claims", "This group has the most");
         assertThat(cancel(99_999)).as("a job that the group has not read").satisfies(decided -> {
             assertThat(decided.count()).isZero();
