@@ -36,6 +36,7 @@ final class Page {
      * @param held jobs, on any page, that the jobs of this one hold back
      * @param followersMax of the longest chain that begins here
      * @param nextDueMillis {@link Long#MAX_VALUE} if no job waits for its time
+     * @param readySinceMillis the least {@link Job#dueMillis} of the jobs that are ready
      * @param firstInPartition the offset of the first job that was never moved
      * @param oldestCopies the lowest offset of a copy in each partition of a dead letter topic
      */
@@ -44,6 +45,7 @@ final class Page {
             int held,
             int followersMax,
             long nextDueMillis,
+            long readySinceMillis,
             long firstInPartition,
             Map<DeadLetterCopy.Partition, Long> oldestCopies) {
         static final Summary EMPTY = of(List.of());
@@ -53,6 +55,7 @@ final class Page {
             int held = 0;
             int followersMax = 0;
             long nextDueMillis = Long.MAX_VALUE;
+            long readySinceMillis = Long.MAX_VALUE;
             long firstInPartition = Long.MAX_VALUE;
             Map<DeadLetterCopy.Partition, Long> copies = new HashMap<>();
             // Neighbours are mostly alike, so they are counted in runs.
@@ -70,6 +73,8 @@ final class Page {
                 followersMax = Math.max(followersMax, job.followers);
                 if (job.hasTimer()) {
                     nextDueMillis = Math.min(nextDueMillis, job.dueMillis);
+                } else if ((bits & JobCategory.READY.bit()) != 0) {
+                    readySinceMillis = Math.min(readySinceMillis, job.dueMillis);
                 }
                 if (job.copy == null) {
                     firstInPartition = Math.min(firstInPartition, job.offset);
@@ -78,7 +83,8 @@ final class Page {
                 }
             }
             add(counts, runBits, run);
-            return new Summary(counts, held, followersMax, nextDueMillis, firstInPartition, Map.copyOf(copies));
+            return new Summary(
+                    counts, held, followersMax, nextDueMillis, readySinceMillis, firstInPartition, Map.copyOf(copies));
         }
 
         private static void add(short[] counts, int bits, int jobs) {

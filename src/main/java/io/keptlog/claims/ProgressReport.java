@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /** Computes a group's lag and the number of jobs in each state, for one partition. Changes nothing. */
 final class ProgressReport {
     private static final int LISTED_MAX = 10;
-    /** Jobs are handed out by offset, so the search for the one that has waited longest ends after this many. */
+    /** The search among the jobs that wait behind their key ends after this many, because later ones are mostly younger. */
     private static final int AGED_MAX = 2 * Page.JOBS_MAX;
     /** The jobs that make up the lag and its age. No job is in both. */
     private static final List<JobCategory> LAG = List.of(JobCategory.DUE, JobCategory.REDRIVEN);
@@ -75,8 +75,9 @@ final class ProgressReport {
 
     private static Progress.Backlog backlog(ClaimMachine machine, long firstKept) {
         Window window = machine.state().window;
-        List<Job> waiting = Stream.of(JobCategory.READY, JobCategory.BEHIND_KEY)
-                .flatMap(category -> window.all(category, firstKept).limit(AGED_MAX))
+        List<Job> waiting = Stream.concat(
+                        window.readyLongest(firstKept),
+                        window.all(JobCategory.BEHIND_KEY, firstKept).limit(AGED_MAX))
                 .filter(job -> !window.isHeld(job))
                 .toList();
         long dueMillis = Long.MAX_VALUE;

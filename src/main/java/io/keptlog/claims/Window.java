@@ -12,10 +12,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.PriorityQueue;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -97,6 +99,19 @@ final class Window {
     /** Unix time; {@link Long#MAX_VALUE} if no job waits for its time. */
     long nextDueMillis() {
         return pages.nextDueMillis();
+    }
+
+    /** Some ready jobs, with the first that has no {@link Job#dueMillis} and the one that has the earliest. */
+    Stream<Job> readyLongest(long fromOffset) {
+        return pages.having(JobCategory.READY, fromOffset).stream()
+                .collect(Collectors.partitioningBy(
+                        page -> page.summary.readySinceMillis() == 0,
+                        Collectors.minBy(Comparator.comparingLong(page -> page.summary.readySinceMillis()))))
+                .values()
+                .stream()
+                .flatMap(Optional::stream)
+                .flatMap(page ->
+                        all(JobCategory.READY, Math.max(page.from, fromOffset)).limit(Page.JOBS_MAX));
     }
 
     /** The jobs behind which most others wait. */

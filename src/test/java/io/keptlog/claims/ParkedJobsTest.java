@@ -23,6 +23,7 @@ import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.JobChoice;
 import io.keptlog.domain.claims.JobPage.Listed;
 import io.keptlog.domain.claims.JobState;
+import io.keptlog.domain.claims.Progress;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.ClaimLog;
 import io.keptlog.storage.ClaimRecord;
@@ -249,6 +250,23 @@ class ParkedJobsTest {
         node.log.deleteSegments(3, Gap.Reason.RETENTION);
         assertThat(node.progress().lost()).isEqualTo(2);
         assertThat(node.list(all(JobState.DEAD))).extracting(Listed::offset).containsExactly(2L);
+    }
+
+    @Test
+    void manyJobsThatAreRunEarlyDoNotHideOneThatHasWaited() {
+        given();
+        produce(2_000, node.wallMillis + HOUR, i -> "k" + i);
+        produce(1, node.wallMillis + 1_000, i -> "due");
+        long dueMillis = node.wallMillis + 1_000;
+        produce(2_000, node.wallMillis + HOUR, i -> "later" + i);
+        node.produce("fresh");
+        node.passes(HOUR / 2);
+
+        while (node.decide(Action.RETRY, all(JobState.SCHEDULED)) > 0) {
+            node.tick();
+        }
+
+        assertThat(node.progress().backlog()).isEqualTo(new Progress.Backlog(0, dueMillis, 4_001));
     }
 
     @Test
