@@ -21,6 +21,8 @@ enum JobCategory {
     READY_FRESH,
     /** Was never delivered, and waits behind another job of its key. */
     BEHIND_KEY,
+    /** Waits as the log has it, so its message tells its age. */
+    UNTOUCHED,
     /** In its partition, and not scheduled. */
     DUE,
     RUNNING,
@@ -56,6 +58,9 @@ enum JobCategory {
             bits |= IN_PARTITION.bit() | (job.phase == Phase.SCHEDULED ? 0 : DUE.bit());
         } else if (job.phase != Phase.MOVED) {
             bits |= REDRIVEN.bit();
+        }
+        if (job.phase == Phase.WAITING && job.read && job.mark.isUntouched() && job.dueMillis == 0) {
+            bits |= UNTOUCHED.bit();
         }
         return bits
                 | switch (job.phase) {

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /** Computes a group's lag and the number of jobs in each state, for one partition. Changes nothing. */
 final class ProgressReport {
     private static final int LISTED_MAX = 10;
-    /** The search among the jobs that wait behind their key ends after this many, because later ones are mostly younger. */
+    /** Where many jobs may be held, the search for the one that has waited longest ends after this many. */
     private static final int AGED_MAX = 2 * Page.JOBS_MAX;
     /** The jobs that make up the lag and its age. No job is in both. */
     private static final List<JobCategory> LAG = List.of(JobCategory.DUE, JobCategory.REDRIVEN);
@@ -77,23 +77,32 @@ final class ProgressReport {
         Window window = machine.state().window;
         List<Job> waiting = Stream.concat(
                         window.readyLongest(firstKept),
-                        window.all(JobCategory.BEHIND_KEY, firstKept).limit(AGED_MAX))
+                        Stream.of(JobCategory.BEHIND_KEY, JobCategory.UNTOUCHED)
+                                .flatMap(category ->
+                                        window.all(category, firstKept).limit(AGED_MAX)))
                 .filter(job -> !window.isHeld(job))
                 .toList();
         long dueMillis = Long.MAX_VALUE;
         long firstOffset = machine.intake.restIsDelayed()
                 ? Long.MAX_VALUE
                 : Math.max(machine.intake.nextOffset(), machine.state().start().offset());
+        long untouchedOffset = firstOffset;
         for (Job job : waiting) {
             // A time that is ahead comes from before the clock was set back.
             if (job.dueMillis == 0 || job.dueMillis > machine.now().wallMillis()) {
                 firstOffset = Math.min(firstOffset, job.offset);
+                if (job.mark.isUntouched()) {
+                    untouchedOffset = Math.min(untouchedOffset, job.offset);
+                }
             } else {
                 dueMillis = Math.min(dueMillis, job.dueMillis);
             }
         }
         return new Progress.Backlog(
-                window.count(JobCategory.RETRYING) - window.count(JobCategory.BACKOFF), dueMillis, firstOffset);
+                window.count(JobCategory.RETRYING) - window.count(JobCategory.BACKOFF),
+                dueMillis,
+                firstOffset,
+                untouchedOffset);
     }
 
     /** A job that waits for the group's delay is due within that time, or within two milliseconds more because of rounding. */

@@ -266,7 +266,20 @@ class ParkedJobsTest {
             node.tick();
         }
 
-        assertThat(node.progress().backlog()).isEqualTo(new Progress.Backlog(0, dueMillis, 4_001));
+        assertThat(node.progress().backlog()).isEqualTo(new Progress.Backlog(0, dueMillis, 4_001, 4_001L));
+    }
+
+    @Test
+    void manyJobsThatAreRunEarlyDoNotHideAnOlderOneOfTheirKey() {
+        given();
+        produce(1, 0, i -> "k");
+        assertThat(node.claim(1).offsets()).containsExactly(0);
+        produce(600, node.wallMillis + HOUR, i -> "k");
+        produce(1, 0, i -> "k");
+
+        assertThat(node.decide(Action.RETRY, all(JobState.SCHEDULED))).isEqualTo(600);
+
+        assertThat(node.progress().backlog().firstOffset()).isEqualTo(601);
     }
 
     @Test

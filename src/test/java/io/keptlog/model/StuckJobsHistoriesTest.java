@@ -253,6 +253,18 @@ class StuckJobsHistoriesTest extends WrittenHistory {
     }
 
     @Test
+    void aScheduledJobThatIsGivenBackDoesNotHideAnOlderJob() {
+        Group group = group(topic("t0"), "g");
+        send(group.topic, "a", 400);
+        send(group.topic, "b", 0);
+        idle("7m");
+
+        ((Claim) Workers.poll(group, 1)).giveBack();
+
+        assertThat(readyAge(group)).isBetween(420.0, 425.0);
+    }
+
+    @Test
     void aRetriedDeadLetterWaitsFromItsRetryOn() {
         Group group = group(topic("t0"), "g", "max_deliveries", "1");
         send(group.topic);

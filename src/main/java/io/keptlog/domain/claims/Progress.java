@@ -54,11 +54,12 @@ public record Progress(
     public record Blocking(long offset, int waiting) {}
 
     /**
-     * The jobs that wait for a worker. The last two components are {@link Long#MAX_VALUE} if there is no such job.
+     * The jobs that wait for a worker. The time and the offsets are {@link Long#MAX_VALUE} if there is no such job.
      *
      * @param dueRetries retrying jobs whose pause is over
      * @param dueMillis the earliest Unix time at which one of them was retried, or its pause, schedule or lease has ended
      * @param firstOffset of those that have no such time, and have waited since their message was due. It may lie behind the log
+     * @param untouchedOffset the first of those that no worker has had, which is older if the message at {@code firstOffset} was scheduled; null from a broker of release 0.4.0
      */
-    public record Backlog(int dueRetries, long dueMillis, long firstOffset) {}
+    public record Backlog(int dueRetries, long dueMillis, long firstOffset, @Nullable Long untouchedOffset) {}
 }

@@ -3,6 +3,7 @@ package io.keptlog.service.groups;
 
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
+import com.google.common.primitives.Longs;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.claims.GroupStart;
 import io.keptlog.claims.Now;
@@ -366,11 +367,14 @@ public final class PartitionLags {
                 return ageMillis(next, options, Counted.UNKNOWN);
             }
             Progress.Backlog backlog = claims.backlog();
-            return backlog == null
-                    ? 0
-                    : Math.max(
-                            ageMillis(backlog.firstOffset(), options, Counted.READY),
-                            clock.get().wallMillis() - backlog.dueMillis());
+            if (backlog == null) {
+                return 0;
+            }
+            long untouched = Objects.requireNonNullElse(backlog.untouchedOffset(), backlog.firstOffset());
+            return Longs.max(
+                    ageMillis(backlog.firstOffset(), options, Counted.READY),
+                    ageMillis(untouched, options, Counted.READY),
+                    clock.get().wallMillis() - backlog.dueMillis());
         }
 
         /** @param claiming the options of a group that claims, for which a message ages from the time when it is due */
