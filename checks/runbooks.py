@@ -201,6 +201,27 @@ class Writer(threading.Thread):
                 time.sleep(0.05)
 
 
+class Supervisor(threading.Thread):
+    """Starts bookies again that have exited, as systemd would."""
+
+    def __init__(self, machines: list[Machine]) -> None:
+        super().__init__(daemon=True)
+        self.machines = machines
+        self.ended = threading.Event()
+
+    def run(self) -> None:
+        while not self.ended.wait(1):
+            for machine in self.machines:
+                if machine.process.poll() is not None:
+                    print(f"{machine.name} has exited, and starts again", flush=True)
+                    start_bookie(machine)
+
+    def end(self) -> None:
+        self.ended.set()
+        if self.is_alive():
+            self.join(30)
+
+
 def stored():
     found = set()
     for partition in range(PARTITIONS):
@@ -235,7 +256,7 @@ def has_offset(consumer, partition):
 def collect_garbage(bookie):
     """What a bookie does by itself every ten minutes."""
     url = f"http://{bookie.ip}:8080/api/v1/bookie/gc"
-    urllib.request.urlopen(urllib.request.Request(url, b"", method="PUT"), timeout=20).close()
+    until(bookie.name + " collects its garbage", lambda: urllib.request.urlopen(urllib.request.Request(url, b"", method="PUT"), timeout=20).read())
     until("the garbage is collected", lambda: b"false" in urllib.request.urlopen(url, timeout=20).read())
 
 
@@ -249,6 +270,7 @@ def runbook(title):
 
 
 writer = Writer()
+supervisor = Supervisor(bookies[1:])
 
 
 def deploy():
@@ -351,10 +373,14 @@ def follow():
         for machine in zookeepers[1:]:
             machine.stop(signal.SIGKILL)
         time.sleep(15)
+        # A bookie may give up when its session ends. This one always does.
+        bookies[4].stop(signal.SIGKILL)
+        supervisor.start()
         shutil.rmtree(zookeepers[2].disk / "zookeeper")
         for machine in zookeepers[1:]:
             start_zookeeper(machine)
         until("every partition has an owner", lambda: owned(["broker-1", "broker-2"]))
+        until("all bookies are well", lambda: all(bookie_is_well(b) for b in bookies[1:]))
         count = len(writer.acknowledged)
         until("messages are acknowledged", lambda: len(writer.acknowledged) > count + 20)
 
@@ -389,6 +415,7 @@ def follow():
         assert deleted
         for machine in bookies[1:]:
             collect_garbage(machine)
+        supervisor.end()
         for machine in brokers + bookies + [recovery] + zookeepers:
             machine.stop()
         # As documented: when a broker stops, its partitions begin new ledgers, which the backup does not have.
@@ -447,4 +474,5 @@ if __name__ == "__main__":
             machine.connect()
         follow()
     finally:
+        supervisor.end()
         clean()
