@@ -11,6 +11,7 @@ message must be there. Data and logs are in target/runbooks. JAVA_HOME must be a
 """
 import argparse
 import base64
+import http.client
 import json
 import os
 import re
@@ -201,8 +202,19 @@ class Writer(threading.Thread):
                 time.sleep(0.05)
 
 
+def has_given_up(bookie: Machine) -> bool:
+    if bookie.process.poll() is not None:
+        return True
+    try:
+        with urllib.request.urlopen(f"http://{bookie.ip}:8080/api/v1/bookie/state", timeout=5) as reply:
+            return bool(json.load(reply)["shuttingDown"])
+    except (OSError, http.client.HTTPException):
+        # It is still starting, or just exiting.
+        return False
+
+
 class Supervisor(threading.Thread):
-    """Starts bookies again that have exited, as systemd would."""
+    """Starts bookies again that have given up."""
 
     def __init__(self, machines: list[Machine]) -> None:
         super().__init__(daemon=True)
@@ -212,8 +224,9 @@ class Supervisor(threading.Thread):
     def run(self) -> None:
         while not self.ended.wait(1):
             for machine in self.machines:
-                if machine.process.poll() is not None:
-                    print(f"{machine.name} has exited, and starts again", flush=True)
+                if has_given_up(machine):
+                    print(f"{machine.name} has given up, and starts again", flush=True)
+                    machine.stop(signal.SIGKILL)
                     start_bookie(machine)
 
     def end(self) -> None:
@@ -380,7 +393,6 @@ def follow():
         for machine in zookeepers[1:]:
             start_zookeeper(machine)
         until("every partition has an owner", lambda: owned(["broker-1", "broker-2"]))
-        until("all bookies are well", lambda: all(bookie_is_well(b) for b in bookies[1:]))
         count = len(writer.acknowledged)
         until("messages are acknowledged", lambda: len(writer.acknowledged) > count + 20)
 
@@ -395,6 +407,7 @@ def follow():
             start_zookeeper(machine)
         until("every partition has an owner", lambda: owned(["broker-1", "broker-2"]))
         write_everywhere(1)
+        until("all bookies are well", lambda: all(bookie_is_well(b) and not has_given_up(b) for b in bookies[1:]))
 
     @runbook("Back up and restore the catalog")
     def _():
