@@ -202,10 +202,7 @@ class StuckJobsHistoriesTest extends WrittenHistory {
 
     @Test
     void jobsThatTwoGroupsHaveRunEarlyKeepTheirAges() {
-        Topic topic = topic("t0");
-        List<Group> groups = List.of(group(topic, "a"), group(topic, "b"));
-        send(topic, "a", 400);
-        send(topic, "b", 400);
+        List<Group> groups = twoGroupsWithTwoScheduledJobs();
         for (int i = 0; i < groups.size(); i++) {
             retry(groups.get(i), i);
             assertThat(show(groups.get(i)).path("attention")).isEmpty();
@@ -218,10 +215,7 @@ class StuckJobsHistoriesTest extends WrittenHistory {
 
     @Test
     void jobsThatWereRunEarlyAndReturnedAreStillReportedWhenTheirTimeComes() {
-        Topic topic = topic("t0");
-        List<Group> groups = List.of(group(topic, "a"), group(topic, "b"));
-        send(topic, "a", 400);
-        send(topic, "b", 400);
+        List<Group> groups = twoGroupsWithTwoScheduledJobs();
         for (int i = 0; i < groups.size(); i++) {
             retry(groups.get(i), i);
             ((Claim) Workers.poll(groups.get(i), 1)).giveBack();
@@ -290,6 +284,14 @@ class StuckJobsHistoriesTest extends WrittenHistory {
         idle("7m");
 
         assertThat(show(group).at("/attention/0/reason").asString("")).isEqualTo("no_worker");
+    }
+
+    private List<Group> twoGroupsWithTwoScheduledJobs() {
+        Topic topic = topic("t0");
+        List<Group> groups = List.of(group(topic, "a"), group(topic, "b"));
+        send(topic, "a", 400);
+        send(topic, "b", 400);
+        return groups;
     }
 
     private void retry(Group group, long offset) {
