@@ -11,7 +11,7 @@
 
   <groupId>io.keptlog</groupId>
   <artifactId>keptlog</artifactId>
-  <version>0.5.0</version>
+  <version>0.6.0</version>
   <name>Keptlog</name>
   <description>A message log over HTTP whose every acknowledgement says what it has survived.</description>
   <licenses>
@@ -25,7 +25,7 @@
     <java.version>25</java.version>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- The time of all entries in the jar, so that building twice gives the same bytes. Set it for each release. -->
-    <project.build.outputTimestamp>2026-12-26T00:00:00Z</project.build.outputTimestamp>
+    <project.build.outputTimestamp>2027-01-01T00:00:00Z</project.build.outputTimestamp>
     <!-- Newer than that of Spring Boot. Jackson stays on the lines with long-term support, for which Spring Boot is built. -->
     <grpc-java.version>1.86.0</grpc-java.version>
     <jackson-bom.version>3.1.10</jackson-bom.version>

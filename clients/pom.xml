@@ -6,7 +6,7 @@
 
   <groupId>io.keptlog</groupId>
   <artifactId>keptlog-clients</artifactId>
-  <version>0.5.0</version>
+  <version>0.6.0</version>
   <packaging>pom</packaging>
   <name>Keptlog clients</name>
   <description>The libraries with which Java applications use Keptlog.</description>
@@ -44,7 +44,7 @@
 
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <project.build.outputTimestamp>2026-12-26T00:00:00Z</project.build.outputTimestamp>
+    <project.build.outputTimestamp>2027-01-01T00:00:00Z</project.build.outputTimestamp>
     <!-- The same versions and checks as in the server's pom.xml, which compiles keptlog-client too. -->
     <httpcore5.version>5.4.4</httpcore5.version>
     <jackson.version>3.1.10</jackson.version>
