@@ -15,6 +15,7 @@ import io.keptlog.cluster.bookies.LedgerTraffic;
 import io.keptlog.cluster.bookies.RackPolicy;
 import io.keptlog.cluster.metadata.ChangeWatch;
 import io.keptlog.cluster.metadata.ClusterMetadata;
+import io.keptlog.cluster.metadata.MoveCounter;
 import io.keptlog.cluster.metadata.ZooKeeperConnection;
 import io.keptlog.cluster.support.ClusterErrors;
 import io.keptlog.domain.ClusterView.PartitionReplication.LedgerReplication;
@@ -78,6 +79,7 @@ public final class LedgerClient implements AutoCloseable {
     private final AcceptedLosses acceptedLosses;
     private final BadCopies badCopies;
     private final ScrubRecords scrubRecords;
+    private final MoveCounter moves;
     private final LedgerTraffic traffic;
 
     private final ManagedLedgers managedLedgers;
@@ -125,6 +127,7 @@ public final class LedgerClient implements AutoCloseable {
         acceptedLosses = new AcceptedLosses(metadata);
         badCopies = new BadCopies(metadata);
         scrubRecords = new ScrubRecords(metadata);
+        moves = new MoveCounter(metadata);
         racks = new BookieRacks(metadata, rackPolicy);
         racks.reload();
         var leaving = new LeavingBookies(metadata);
@@ -174,6 +177,10 @@ public final class LedgerClient implements AutoCloseable {
 
     public BadCopies badCopies() {
         return badCopies;
+    }
+
+    MoveCounter moves() {
+        return moves;
     }
 
     public ScrubRecords scrubRecords() {

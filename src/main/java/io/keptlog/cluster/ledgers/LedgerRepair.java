@@ -210,6 +210,7 @@ public final class LedgerRepair {
             }
             Move move = moves.getIfPresent(place);
             move = move != null && mayGoOn(move) ? move : begin(place, stored.getValue());
+            client.moves().raise();
             move = advance(place, move, deadline);
             if (move.next() < place.end()) {
                 return false;

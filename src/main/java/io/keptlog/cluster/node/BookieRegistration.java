@@ -2,7 +2,9 @@
 package io.keptlog.cluster.node;
 
 import io.keptlog.cluster.metadata.DefaultQuorums;
+import io.keptlog.cluster.metadata.MoveCounter;
 import io.keptlog.cluster.support.NodeAddress;
+import io.keptlog.domain.Deadline;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -57,6 +59,10 @@ final class BookieRegistration extends ZKRegistrationManager {
             LOG.debug("another node has formatted the cluster");
         }
         return getClusterInstanceId();
+    }
+
+    long moves(Deadline deadline) {
+        return MoveCounter.read(zooKeeper, deadline);
     }
 
     LedgerManagerFactory ledgers() throws IOException, InterruptedException {

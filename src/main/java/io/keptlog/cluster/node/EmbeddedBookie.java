@@ -35,7 +35,8 @@ final class EmbeddedBookie implements AutoCloseable {
         var storage = (FailFastStorage)
                 server.getBookieService().getServer().getBookie().getLedgerStorage();
         var unused = storage.failure().thenAccept(failed);
-        surplus = new SurplusCopies(storage, ledgers.newLedgerManager(), BookieImpl.getBookieId(conf));
+        surplus = new SurplusCopies(
+                storage, ledgers.newLedgerManager(), BookieImpl.getBookieId(conf), registration::moves);
     }
 
     SurplusCopies surplus() {

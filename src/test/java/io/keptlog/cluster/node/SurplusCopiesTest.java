@@ -4,6 +4,7 @@ package io.keptlog.cluster.node;
 import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.reflect.Reflection;
 import io.keptlog.cluster.LocalCluster;
 import io.keptlog.cluster.bookies.RepairRoom;
 import io.keptlog.cluster.bookies.RepairableLedgerStorage;
@@ -12,6 +13,7 @@ import io.keptlog.cluster.ledgers.LedgerFixture;
 import io.keptlog.cluster.ledgers.LedgerLog;
 import io.keptlog.cluster.ledgers.LedgerRepair;
 import io.keptlog.cluster.ledgers.StoredFrame.EntryPosition;
+import io.keptlog.cluster.metadata.MoveCounter;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.system.harness.Await;
@@ -21,8 +23,11 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.apache.bookkeeper.meta.LedgerManager;
 import org.apache.bookkeeper.net.BookieId;
 import org.apache.bookkeeper.server.EmbeddedServer;
+import org.apache.zookeeper.ZooKeeper;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -63,15 +68,28 @@ class SurplusCopiesTest {
                 assertThat(soon().get(copies.list(first, ledgerId)).test(0)).isTrue();
             }
             soon().get(copies.write(first, new EntryPosition(longer, 1), original));
-            var repair = new LedgerRepair(broker.client, RepairRoom.UNLIMITED, bytes -> {});
-            assertThat(repair.moveOff(moved, first, soon())).isTrue();
-            assertThat(repair.moveOff(longer, first, soon())).isTrue();
+
             var server = (EmbeddedServer)
                     ReflectionTestUtils.getField(cluster.bookies().getFirst(), "server");
             var storage = (RepairableLedgerStorage)
                     server.getBookieService().getServer().getBookie().getLedgerStorage();
-            var surplus = new SurplusCopies(storage, broker.client.context().getLedgerManager(), BookieId.parse(first));
+            var session = (ZooKeeper) ReflectionTestUtils.getField(broker.client, "zooKeeper");
+            var lookUps = new AtomicInteger();
+            LedgerManager counting = Reflection.newProxy(LedgerManager.class, (proxy, method, arguments) -> {
+                lookUps.incrementAndGet();
+                return method.invoke(broker.client.context().getLedgerManager(), arguments);
+            });
+            var surplus = new SurplusCopies(
+                    storage, counting, BookieId.parse(first), deadline -> MoveCounter.read(session, deadline));
+            surplus.collect();
+            surplus.collect();
+            assertThat(lookUps.getAndSet(0)).as("after a start").isPositive();
+            surplus.collect();
+            assertThat(lookUps).as("while nothing moves").hasValue(0);
 
+            var repair = new LedgerRepair(broker.client, RepairRoom.UNLIMITED, bytes -> {});
+            assertThat(repair.moveOff(moved, first, soon())).isTrue();
+            assertThat(repair.moveOff(longer, first, soon())).isTrue();
             surplus.collect();
             soon().get(copies.write(first, entry, original));
             surplus.collect();
