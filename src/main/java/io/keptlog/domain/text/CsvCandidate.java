@@ -11,15 +11,18 @@ import org.jspecify.annotations.Nullable;
  */
 final class CsvCandidate {
     /**
-     * Of two that fit equally well, one loses if it keeps cutting pairs of quotes apart. Otherwise the one that comes
+     * A quoted cell with a line break in a record as wide as its neighbours is no accident, so it outweighs titles and comments. Of two that fit equally well, one loses if it keeps cutting pairs of quotes apart. Otherwise the one that comes
      * first in the input has the other inside a cell.
      */
-    static final Comparator<CsvCandidate> BEST_FIRST = Comparator.<CsvCandidate>comparingLong(one -> -one.score)
+    static final Comparator<CsvCandidate> BEST_FIRST = Comparator.comparing(
+                    (CsvCandidate one) -> !one.hasLineBreakInTable)
+            .thenComparingLong(one -> -one.score)
             .thenComparing(one -> one.unpairedQuotes > CsvCandidate.UNPAIRED_BY_CHANCE_MAX)
             .thenComparingLong(one -> one.scanner.firstDelimiter());
 
     private static final int MISFIT_POINTS = 4;
     private static final int UNPAIRED_BY_CHANCE_MAX = 2;
+    private static final int TABLE_MIN_RECORDS = 3;
     private static final int CERTAIN_LEAD = 200;
 
     private final String delimiter;
@@ -32,6 +35,12 @@ final class CsvCandidate {
     private int delimitersBefore;
     /** The lines of the current record that are not empty. */
     private int lines;
+
+    /** The last records that are equally wide and have no stray quote, and their lines. */
+    private long tableRecords;
+
+    private long tableLines;
+    private boolean hasLineBreakInTable;
 
     private @Nullable String lastProblem;
 
@@ -74,6 +83,9 @@ final class CsvCandidate {
 
     private void endRecord(int delimiters) {
         lastProblem = scanner.problem();
+        if (lines > 0) {
+            extendTable(delimiters);
+        }
         if (lines > 0 && (delimiters == 0 || lastProblem != null)) {
             score = Math.max(0, score - MISFIT_POINTS);
             hasMisfit = true;
@@ -86,6 +98,19 @@ final class CsvCandidate {
         unpairedQuotes += scanner.hasUnpairedQuote() ? 1 : 0;
         lines = 0;
         scanner.forgetRecord();
+    }
+
+    private void extendTable(int delimiters) {
+        boolean isRow = delimiters > 0 && lastProblem == null && !scanner.hasUnpairedQuote() && !scanner.isInQuotes();
+        if (!isRow || delimiters != delimitersBefore) {
+            tableRecords = 0;
+            tableLines = 0;
+        }
+        if (isRow) {
+            tableRecords++;
+            tableLines += lines;
+            hasLineBreakInTable |= tableRecords >= TABLE_MIN_RECORDS && tableLines > tableRecords;
+        }
     }
 
     boolean isFarAheadOf(List<CsvCandidate> all) {

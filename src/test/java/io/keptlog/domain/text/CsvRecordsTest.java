@@ -83,6 +83,33 @@ class CsvRecordsTest {
         assertSplit(Collections.nCopies(100, row), null);
     }
 
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "# export¶# of today",
+                "# export, all shops¶# of today, net",
+                "\uFEFF# export¶# shop|day, net",
+                "Sales¶By month",
+                "Sales, 2026¶By month, net"
+            })
+    void linesAboveRowsWithoutAHeaderDoNotCutAQuotedCell(String above) throws IOException {
+        var cut = new ArrayList<List<String>>();
+        for (String row : List.of("1;%s", "1,50;%s", "%s;1,50", "Smith, John;%s;1,50", "1,5\t%s", "1,%s")) {
+            for (String cell : List.of("\"a\nb\"", "\"Main St 1\nTown, Land\"", "\"a, b\nc, d\ne, f\"")) {
+                for (int place = 0; place < 3; place++) {
+                    var records = new ArrayList<>(Collections.nCopies(3, row.replace("%s", "plain")));
+                    records.set(place, row.replace("%s", cell));
+                    records.addAll(0, List.of(above.split("¶")));
+                    List<String> found = split(String.join("\r\n", records), null, 7);
+                    if (found.size() != records.size()) {
+                        cut.add(found);
+                    }
+                }
+            }
+        }
+        assertThat(cut).isEmpty();
+    }
+
     @Test
     void theTypeOfTsvDecides() throws IOException {
         assertSplit(List.of("a,\"b\t1", "2\t5\""), "Text/Tab-Separated-Values; charset=utf-8");
