@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.Queue;
@@ -52,6 +53,9 @@ final class Answers {
 
     private volatile boolean ownerWantsAnyPart;
     private volatile @Nullable IOException failure;
+    /** What each call and its answer take, until that is written. */
+    private final long[] heldBytes;
+
     private long claimedBytes;
     private long unchargedBytes;
 
@@ -66,15 +70,16 @@ final class Answers {
     }
 
     /** @param linger how long an answer waits for the others, so that they share a write */
-    Answers(HttpServletRequest request, HttpServletResponse response, int calls, Duration linger) {
+    Answers(HttpServletRequest request, HttpServletResponse response, List<Call> calls, Duration linger) {
         this.request = request;
         this.response = response;
         this.linger = linger;
-        this.unfinished = new AtomicInteger(calls);
+        this.unfinished = new AtomicInteger(calls.size());
+        this.heldBytes = calls.stream().mapToLong(Call::sizeBytes).toArray();
     }
 
     void add(Part part) {
-        charge(part.headerLines.length() + (part.takeBack == null ? part.body.length : 0));
+        charge(part.index, part.headerLines.length() + (part.takeBack == null ? part.body.length : 0));
         ready.add(part);
         if ((part.last && unfinished.decrementAndGet() == 0) || ownerWantsAnyPart) {
             LockSupport.unpark(owner);
@@ -82,7 +87,8 @@ final class Answers {
     }
 
     /** An answer outlasts the memory of its call. Only that of a claim can be refused, and is {@link #reserve reserved}. */
-    private synchronized void charge(int bytes) {
+    private synchronized void charge(int index, int bytes) {
+        heldBytes[index] += bytes;
         unchargedBytes += bytes;
         if (unchargedBytes >= CHARGED_FROM_BYTES) {
             MessageBody.of(request).charge(unchargedBytes);
@@ -91,7 +97,7 @@ final class Answers {
     }
 
     /** @throws KeptlogException PAYLOAD_TOO_LARGE, also when the user has no memory left */
-    synchronized void reserve(int bytes) {
+    synchronized void reserve(int index, int bytes) {
         if (claimedBytes + bytes > CLAIMED_MAX_BYTES) {
             throw tooLarge("The claims of one request can return at most " + CLAIMED_MAX_BYTES + " bytes.");
         }
@@ -101,6 +107,14 @@ final class Answers {
             throw tooLarge("The server has no memory left for this answer.");
         }
         claimedBytes += bytes;
+        heldBytes[index] += (long) HELD_PER_BYTE * bytes;
+    }
+
+    /** Otherwise the calls of one stalled topic would soon keep all the memory of their user. */
+    private synchronized void release(List<Part> written) {
+        written.stream().filter(Part::last).forEach(part -> heldBytes[part.index] = 0);
+        unchargedBytes = 0;
+        MessageBody.of(request).keepOnly(Arrays.stream(heldBytes).sum());
     }
 
     private static KeptlogException tooLarge(String why) {
@@ -125,17 +139,24 @@ final class Answers {
         for (boolean first = true, all = false; !all; first = false) {
             awaitParts();
             all = isFinished();
-            List<Part> parts = new ArrayList<>();
-            for (Part part = ready.poll(); part != null; part = ready.poll()) {
-                parts.add(part);
-            }
-            if (!tryWrite(parts, first, all)) {
-                parts.stream().map(Part::takeBack).filter(Objects::nonNull).forEach(Runnable::run);
-            }
+            writeReady(first, all);
         }
         IOException failed = failure;
         if (failed != null) {
             throw failed;
+        }
+    }
+
+    private void writeReady(boolean first, boolean all) {
+        List<Part> parts = new ArrayList<>();
+        for (Part part = ready.poll(); part != null; part = ready.poll()) {
+            parts.add(part);
+        }
+        if (!tryWrite(parts, first, all)) {
+            parts.stream().map(Part::takeBack).filter(Objects::nonNull).forEach(Runnable::run);
+        }
+        if (!all) {
+            release(parts);
         }
     }
 

@@ -10,14 +10,14 @@ import org.jspecify.annotations.Nullable;
  * @param path not yet decoded
  * @param query not yet decoded; null if there is none
  * @param headers by their names in lower case
- * @param bytes of the whole request, of which the body takes {@code length} at {@code offset}
+ * @param body a copy, so that a slow call does not keep the bodies of the others
+ * @param sizeBytes of its head and its body
  */
-@SuppressWarnings("ArrayRecordComponent") // The calls share the array, and are never compared.
+@SuppressWarnings("ArrayRecordComponent") // Calls are never compared.
 record Call(
         String path,
         @Nullable String query,
         Map<String, String[]> parameters,
         Map<String, String> headers,
-        byte[] bytes,
-        int offset,
-        int length) {}
+        byte[] body,
+        int sizeBytes) {}

@@ -13,6 +13,7 @@ import java.net.URLDecoder;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -66,6 +67,7 @@ final class CallParser {
     }
 
     private Call call() {
+        int start = position;
         int headEnd = Math.min(bytes.length, position + HEAD_MAX_BYTES);
         String first = line(headEnd);
         int space = first.indexOf(' ');
@@ -94,9 +96,8 @@ final class CallParser {
                 query,
                 query == null ? Map.of() : parameters(query),
                 headers,
-                bytes,
-                position - length,
-                length);
+                Arrays.copyOfRange(bytes, position - length, position),
+                position - start);
     }
 
     private String line(int headEnd) {

@@ -39,7 +39,7 @@ final class CallRequest extends HttpServletRequestWrapper {
         super(sender.request);
         this.call = call;
         this.sender = sender;
-        this.body = new Body(new ByteArrayInputStream(call.bytes(), call.offset(), call.length()));
+        this.body = new Body(new ByteArrayInputStream(call.body()));
     }
 
     @Override
@@ -112,12 +112,12 @@ final class CallRequest extends HttpServletRequestWrapper {
 
     @Override
     public int getContentLength() {
-        return call.length();
+        return call.body().length;
     }
 
     @Override
     public long getContentLengthLong() {
-        return call.length();
+        return call.body().length;
     }
 
     @Override

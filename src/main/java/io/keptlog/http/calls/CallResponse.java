@@ -155,7 +155,7 @@ final class CallResponse extends HttpServletResponseWrapper implements BufferedR
         @Override
         public void write(byte[] bytes, int offset, int length) {
             if (takeBack != null) {
-                answers.reserve(length);
+                answers.reserve(index, length);
             }
             body.write(bytes, offset, length);
         }

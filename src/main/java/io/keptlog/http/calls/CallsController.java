@@ -58,12 +58,17 @@ class CallsController {
     @PostMapping(ApiPaths.CALLS)
     void makeCalls(HttpServletRequest request, HttpServletResponse response) throws IOException {
         Extras.refuseAll(request, NO_PARAMETERS);
+        startCalls(request, response).writeAll();
+    }
+
+    /** Afterwards, only its own thread refers to a call. */
+    private Answers startCalls(HttpServletRequest request, HttpServletResponse response) throws IOException {
         MessageBody body = MessageBody.of(request);
         List<Call> calls =
                 CallParser.parse(body.readSigned(Math.min(BODY_MAX_BYTES, settings.requestBodyBytes()), false));
         observer.sharedCalls(calls.size());
         boolean waits = calls.stream().anyMatch(call -> call.parameters().containsKey("wait"));
-        var answers = new Answers(request, response, calls.size(), waits ? LINGER_BESIDE_WAITS : LINGER);
+        var answers = new Answers(request, response, calls, waits ? LINGER_BESIDE_WAITS : LINGER);
         // Without the body around it, so that a refused call does not give back the memory of all.
         var sender = CallRequest.Sender.of((HttpServletRequest) body.getRequest());
         for (int index = 0; index < calls.size(); index++) {
@@ -73,7 +78,7 @@ class CallsController {
             call.setAttribute(ClosedByClient.ATTRIBUTE, (BooleanSupplier) answers::isClosedByClient);
             Thread.startVirtualThread(() -> serve(call, answer));
         }
-        answers.writeAll();
+        return answers;
     }
 
     private void serve(CallRequest call, CallResponse answer) {

@@ -219,6 +219,13 @@ public final class MessageBody extends HttpServletRequestWrapper implements Clos
         Objects.requireNonNull(share, "the body was not admitted").charge(bytes);
     }
 
+    /** Call this when the array of {@link #readSigned} is no longer in use, and the request takes only so many bytes. */
+    public void keepOnly(long bytes) {
+        arraysBytes = 0;
+        moreBytes = bytes;
+        Objects.requireNonNull(share, "the body was not admitted").resize(wantedBytes());
+    }
+
     /** Never more than an idle server would grant, because then a retry could not help. */
     private long wantedBytes() {
         long wanted = arraysBytes + moreBytes + (coding == null ? 0 : coding.memoryAfter(decodedBytes));

@@ -186,6 +186,11 @@ public final class RequestBudget {
             bytes += more;
         }
 
+        /** Like {@link #charge}, it never refuses. */
+        void resize(long newBytes) {
+            charge(newBytes - bytes);
+        }
+
         @Override
         public void close() {
             add(userId, inbox, -bytes, -writes);

@@ -59,7 +59,7 @@ class SharedAnswersTest {
     }
 
     @Test
-    void theAnswerToASendCountsAgainstTheMemoryOfItsUser() throws IOException {
+    void aCallThatWaitsKeepsNeitherTheBodiesNorTheAnswersOfTheOthers() throws IOException {
         String topic = root.newTopic(1);
         root.post(topic + "/consumer-groups", "{'name': 'g'}").expect(200, 201);
         byte[] batches = batchesThatFail(1_000);
@@ -79,9 +79,8 @@ class SharedAnswersTest {
                     .mapToInt(String::length)
                     .sum();
 
-            // The send itself has held more than the upper bound.
-            await().untilAsserted(() -> assertThat(budget.heldBytes() - RequestBudget.heldBy(body.length))
-                    .isBetween(answerBytes / 2, 2 * answerBytes));
+            assertThat(answerBytes).isGreaterThan(body.length);
+            await().untilAsserted(() -> assertThat(budget.heldBytes()).isBetween(1L, body.length / 2L));
             root.send("POST", topic + "/events", "ends the wait").expect(201);
             await().until(() -> budget.heldBytes() == 0);
         }
