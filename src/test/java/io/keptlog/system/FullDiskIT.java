@@ -144,6 +144,33 @@ class FullDiskIT {
         }
     }
 
+    @Test
+    void roomThatComesBackOnBtrfsIsUsedWithoutARestart() throws IOException {
+        try (LoopDisk disk = LoopDisk.makeBtrfs(directory, 3 * DISK_MEGABYTES);
+                ServerProcess server = ServerProcess.start(disk.mountPoint().resolve("data"))) {
+            Client client = server.client();
+            client.createStream("s");
+            String topic = newTopic(client, "jobs", "persisted");
+            WorkGroup group = WorkGroup.create(client, topic, "");
+            List<String> stored = new ArrayList<>();
+            Path filler = disk.mountPoint();
+            Reply reply = produce(client, topic, "job 0").expect(201);
+            // Small messages fit into the prepared space, so the write itself meets the full disk.
+            while (reply.status() == 201 && stored.size() < MESSAGES_MAX) {
+                stored.add("job " + stored.size());
+                filler = disk.fill();
+                reply = produce(client, topic, "job " + stored.size());
+            }
+            reply.refused(507, 507, "no_space");
+            group.claim("").expect(200, 507);
+
+            checkAndMakeRoom(client, Map.of(topic, stored), filler);
+
+            group.say(group.claim("").expect(200), "ack", "").expect(200);
+            client.get("/actuator/health").has("/status", "UP");
+        }
+    }
+
     /** Where the space ends differs each time; every third time the server is killed and started while there is none. */
     @Test
     void fillingUpAgainAndAgainLosesNothing() throws IOException {

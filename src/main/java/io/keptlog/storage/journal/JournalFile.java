@@ -6,6 +6,7 @@ import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.file.FileLayer.StoreDirectory;
 import io.keptlog.storage.file.FileLayer.StoreFile;
+import io.keptlog.storage.file.Leftover;
 import java.io.Closeable;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -39,6 +40,8 @@ public final class JournalFile implements Closeable {
     private final List<StoreFile> copies = new ArrayList<>();
     /** Opened with the files, because their names must be synced once they are published. */
     private final List<StoreDirectory> openDirectories = new ArrayList<>();
+
+    private final List<Leftover> leftovers = new ArrayList<>();
 
     private long position = JournalLayout.FRAMES_AT;
     private long count;
@@ -108,17 +111,16 @@ public final class JournalFile implements Closeable {
     /** Appends frames of one kind in one write per copy. */
     void append(Frame.Kind kind, List<byte[]> payloads) throws IOException {
         MemorySegment frames = JournalLayout.frames(id, position, kind, count, stable.frames(), payloads);
+        clearLeftovers();
         makeRoom(frames.byteSize());
         try {
             for (StoreFile copy : copies) {
                 copy.write(frames, position);
             }
         } catch (NoSpaceException e) {
-            // The space was allocated, so this file system needs more to overwrite. Recovery must not read a
-            // half-written frame.
-            for (StoreFile copy : copies) {
-                copy.write(frames.fill((byte) 0), position);
-            }
+            // The space was allocated, so this file system needs more to overwrite.
+            copies.forEach(copy -> leftovers.add(new Leftover(copy, position, position + frames.byteSize())));
+            clearLeftovers();
             throw e;
         }
         position += frames.byteSize();
@@ -126,6 +128,18 @@ public final class JournalFile implements Closeable {
         if (kind != Frame.Kind.RECORD) {
             snapshotEnd = position;
         }
+    }
+
+    boolean hasLeftovers() {
+        return !leftovers.isEmpty();
+    }
+
+    /** Until this succeeds, a restart may find records that were refused. */
+    void clearLeftovers() throws IOException {
+        for (Leftover leftover : leftovers) {
+            leftover.clear();
+        }
+        leftovers.clear();
     }
 
     /** Bytes of the snapshot. */
@@ -197,12 +211,13 @@ public final class JournalFile implements Closeable {
         if (stable.frames() == checkpointed.frames()) {
             return false;
         }
-        slotSequence++;
-        MemorySegment slot = JournalLayout.slot(id, slotSequence, stable);
-        long at = (1 + slotSequence % 2) * JournalLayout.PAGE_BYTES;
+        long sequence = slotSequence + 1;
+        MemorySegment slot = JournalLayout.slot(id, sequence, stable);
+        long at = (1 + sequence % 2) * JournalLayout.PAGE_BYTES;
         for (StoreFile copy : copies) {
             copy.write(slot, at);
         }
+        slotSequence = sequence;
         checkpointed = stable;
         return true;
     }

@@ -258,6 +258,7 @@ final class LogAppender implements SyncTarget {
         var header = new SegmentHeader(log.ref(), log.spec().incarnation(), last.endOffset(), context.nowMicros());
         LogSegment segment;
         try {
+            last.active().clearLeftover();
             segment = createSegment(next, header, spaceMaxBytes);
         } catch (NoSpaceException e) {
             space.giveBackNext(next);

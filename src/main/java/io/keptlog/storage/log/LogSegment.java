@@ -3,8 +3,10 @@ package io.keptlog.storage.log;
 
 import io.keptlog.storage.PartitionLog.SealedSegment;
 import io.keptlog.storage.file.FileLayer;
+import io.keptlog.storage.file.FileLayer.NoSpaceException;
 import io.keptlog.storage.file.FileLayer.StoreDirectory;
 import io.keptlog.storage.file.FileLayer.StoreFile;
+import io.keptlog.storage.file.Leftover;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.frame.FrameHeader;
 import io.keptlog.storage.log.format.OffsetIndex;
@@ -43,8 +45,7 @@ final class LogSegment implements MappingBudget.Mapped {
     private final @Nullable StoreFile file;
 
     private final @Nullable SegmentSpace space;
-    /** A failed write may have left bytes between the last frame and here. */
-    private long leftoverEnd;
+    private @Nullable Leftover leftover;
     /** The directory, until the file's name is on stable storage. Only the running fsync uses it. */
     private @Nullable StoreDirectory unsyncedName;
 
@@ -164,41 +165,62 @@ final class LogSegment implements MappingBudget.Mapped {
      * Writes a frame and adds it to the index. When the write fails, the bytes behind the last frame are set to zero again. So "not stored"
      * stays true after a restart, and a later, shorter frame does not end in old bytes.
      *
-     * @throws NoSpaceException nothing is left of the frame; the write may be repeated
+     * @throws NoSpaceException at most a torn frame is left; the write may be repeated
      * @throws WriteLostException the frame may be found after a restart
      * @throws IOException nothing is left of the frame
      */
     void append(FrameHeader header, MemorySegment frame, long position) throws IOException {
-        long end = position + frame.byteSize();
-        if (leftoverEnd > end) {
-            SegmentFile.writeZeros(file(), end, leftoverEnd);
-        }
+        clearLeftover();
         try {
             file().write(frame, position);
         } catch (IOException e) {
-            leftoverEnd = Math.max(leftoverEnd, end);
-            takeBack(position, end, e);
-            throw e;
+            if (takeBack(frame, position, e)) {
+                throw e;
+            }
         }
-        leftoverEnd = 0;
         if (position == SegmentHeader.FIRST_FRAME_POSITION) {
             firstAppendTimeMicros = header.appendTimeMicros();
         }
         index.note(header.baseOffset(), position, header.appendTimeMicros());
     }
 
-    private void takeBack(long position, long end, IOException write) throws WriteLostException {
+    /** Returns false if a full disk keeps the frame whole, because only zeros were still to be written. It is stored then. */
+    private boolean takeBack(MemorySegment frame, long position, IOException write) throws WriteLostException {
         try {
-            SegmentFile.writeZeros(file(), position, Math.min(end, position + FrameHeader.HEADER_BYTES));
+            if (!tear(frame, position, write)) {
+                return false;
+            }
         } catch (IOException e) {
             throw new WriteLostException(write, e);
         }
+        leftover = new Leftover(file(), position, position + frame.byteSize());
         try {
-            SegmentFile.writeZeros(file(), position, leftoverEnd);
-            leftoverEnd = 0;
+            clearLeftover();
         } catch (IOException e) {
-            // Without its header the rest is not a frame; it is cleared before the next write.
             write.addSuppressed(e);
+        }
+        return true;
+    }
+
+    /** Returns whether the bytes at the position are now no whole frame. */
+    private boolean tear(MemorySegment frame, long position, IOException write) throws IOException {
+        try {
+            SegmentFile.writeZeros(file(), position, position + FrameHeader.HEADER_BYTES);
+            return true;
+        } catch (NoSpaceException e) {
+            if (!(write instanceof NoSpaceException)) {
+                throw e;
+            }
+            MemorySegment found = MemorySegment.ofArray(new byte[Math.toIntExact(frame.byteSize())]);
+            return file().read(found, position) < frame.byteSize() || found.mismatch(frame) >= 0;
+        }
+    }
+
+    /** Must succeed before the next frame is written, here or in the next segment. */
+    void clearLeftover() throws IOException {
+        if (leftover != null) {
+            leftover.clear();
+            leftover = null;
         }
     }
 

@@ -14,6 +14,8 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.RecoveryReport.Action;
 import io.keptlog.domain.RecoveryReport.Found;
+import io.keptlog.storage.ClaimLog;
+import io.keptlog.storage.ClaimRecord;
 import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.OffsetStoreContract;
@@ -33,6 +35,7 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -338,6 +341,24 @@ class FileOffsetStoreTest extends OffsetStoreContract {
         storePersisted(ONE, 3);
         assertThat(reopened().get(P0, ONE)).hasValue(3);
         assertThat(store().faults()).isEmpty();
+    }
+
+    /** As on btrfs, where overwriting needs room too. */
+    @Test
+    void refusedRecordsThatHadNoRoomToBeUndoneDoNotFollowALaterOne() {
+        ClaimLog claims = machine.offsets.claims(P0, 0);
+        List<ClaimRecord> records = LongStream.rangeClosed(1, 20)
+                .mapToObj(number -> new ClaimRecord(number, 1, 0, 2, new byte[100]))
+                .toList();
+        machine.files.failWriteAfter(1_000, p -> p.startsWith(OFFSETS), 1, () -> new NoSpaceException("full"));
+        machine.files.failFrom(Call.WRITE, p -> p.startsWith(OFFSETS), 2, () -> new NoSpaceException("full"));
+        refused(ErrorCode.NO_SPACE, () -> claims.append(claims.position(), records, Deadline.inMillis(30_000)));
+        machine.files.heal();
+
+        claims.append(claims.position(), records.subList(0, 1), Deadline.inMillis(30_000));
+
+        machine.restart();
+        assertThat(machine.offsets.claims(P0, 0).replay().records()).hasSize(1);
     }
 
     @Test

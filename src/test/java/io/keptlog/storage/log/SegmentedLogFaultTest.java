@@ -42,6 +42,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -350,6 +351,53 @@ class SegmentedLogFaultTest {
         fixture.restart();
         assertThat(readAll(fixture.find(log.spec()))).hasSize(2);
         assertThat(fixture.reports).isEmpty();
+    }
+
+    /** As on btrfs, where overwriting needs room too. */
+    private PartitionLog withAWriteThatHadNoRoomToBeUndone(int writtenBytes) {
+        PartitionLog log = fixture.create(REPLICATED);
+        append(log, 100);
+        untilQuiet();
+        files.failWriteAfter(writtenBytes, LOGS, 1, () -> new NoSpaceException("ENOSPC"));
+        files.failFrom(Call.WRITE, LOGS, 2, () -> new NoSpaceException("ENOSPC"));
+        refused(ErrorCode.NO_SPACE, () -> log.append(TestBatches.batch(40, 100), Deadline.inMillis(30_000)));
+        refused(ErrorCode.NO_SPACE, () -> append(log, 10));
+        files.heal();
+        return log;
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0, false", "40, false", "2000, false", "2000, true"})
+    void writesGoOnWhenTheRoomToUndoOneComesBack(int writtenBytes, boolean inANewSegment) {
+        PartitionLog log = withAWriteThatHadNoRoomToBeUndone(writtenBytes);
+        if (inANewSegment) {
+            log.sealActive(Deadline.inMillis(30_000));
+        }
+        assertThat(append(log, 10).baseOffset()).isEqualTo(1);
+        fixture.restart();
+        assertThat(readAll(fixture.find(log.spec()))).hasSize(2);
+        assertThat(fixture.reports).isEmpty();
+    }
+
+    @Test
+    void aWriteThatHadNoRoomToBeUndoneIsNotThereAfterARestart() {
+        PartitionLog log = withAWriteThatHadNoRoomToBeUndone(2000);
+        fixture.restart();
+        assertThat(append(fixture.find(log.spec()), 10).baseOffset()).isEqualTo(1);
+        assertThat(fixture.reports).allMatch(report -> report.fromOffset() == 1);
+    }
+
+    @Test
+    void aWriteThatLackedOnlyZerosAndCannotBeUndoneIsStored() {
+        PartitionLog log = fixture.create(REPLICATED);
+        append(log, 100);
+        untilQuiet();
+        files.failWriteAfter(2000, LOGS, 1, () -> new NoSpaceException("ENOSPC"));
+        files.failFrom(Call.WRITE, LOGS, 2, () -> new NoSpaceException("ENOSPC"));
+        append(log, 4000);
+        files.heal();
+        fixture.restart();
+        assertThat(readAll(fixture.find(log.spec()))).hasSize(2);
     }
 
     @Test

@@ -3,6 +3,7 @@ package io.keptlog.system.harness;
 
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import com.google.common.collect.ObjectArrays;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
@@ -12,7 +13,7 @@ import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 
 /**
- * A small ext4 of its own on a loop device, mounted below a temporary directory, whose power can be cut. Needs root; {@link #close}
+ * A small file system of its own on a loop device, mounted below a temporary directory, whose power can be cut. Needs root; {@link #close}
  * unmounts and deletes it. What a killed test left mounted is unmounted by the next one: beside the image lies the number of the process
  * that made it.
  */
@@ -28,8 +29,18 @@ public final class LoopDisk implements AutoCloseable {
 
     /** Skips the test with a reason where a loop device cannot be had. */
     public static LoopDisk make(Path directory, int sizeMegabytes) {
-        assumeTrue(Shell.isRoot(), "needs root to mount a loop device");
         assumeTrue(Shell.has("mkfs.ext4"), "needs mkfs.ext4 (package e2fsprogs)");
+        return make(directory, sizeMegabytes, "mkfs.ext4 -q -F -m 0 -E lazy_itable_init=0,lazy_journal_init=0");
+    }
+
+    /** It copies on write, so that overwriting needs room too. */
+    public static LoopDisk makeBtrfs(Path directory, int sizeMegabytes) {
+        assumeTrue(Shell.has("mkfs.btrfs"), "needs mkfs.btrfs (package btrfs-progs)");
+        return make(directory, sizeMegabytes, "mkfs.btrfs -q -f");
+    }
+
+    private static LoopDisk make(Path directory, int sizeMegabytes, String format) {
+        assumeTrue(Shell.isRoot(), "needs root to mount a loop device");
         unmountAbandoned();
         Path image = directory.resolve("disk.img");
         Path mountPoint = directory.resolve("disk");
@@ -39,7 +50,7 @@ public final class LoopDisk implements AutoCloseable {
             throw new UncheckedIOException(e);
         }
         Shell.run("truncate", "-s", sizeMegabytes + "M", image.toString());
-        Shell.run("mkfs.ext4", "-q", "-F", "-m", "0", "-E", "lazy_itable_init=0,lazy_journal_init=0", image.toString());
+        Shell.run(ObjectArrays.concat(format.split(" "), image.toString()));
         write(owner(mountPoint), Long.toString(ProcessHandle.current().pid()));
         Shell.Outcome mounted = Shell.tryRun("mount", "-o", "loop", image.toString(), mountPoint.toString());
         assumeTrue(mounted.exitCode() == 0, "needs a loop device: " + mounted.output());
