@@ -4,12 +4,31 @@
 groups:
   - name: keptlog
     rules:
-      - alert: KeptlogFault
-        expr: keptlog_faults > 0
+      # Every server has keptlog_faults. The last line finds a job with another name, or whose targets are gone, for a day.
+      - alert: KeptlogDown
+        expr: >-
+          max by (job) (up{job=~".*keptlog.*"}) == 0
+          or (group by (job) (last_over_time(keptlog_faults[1d])) unless group by (job) (keptlog_faults))
+        for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: a partition or journal is fenced or damaged and accepts no writes"
-          description: "Log in and call GET /actuator/health to see which. The next start verifies a fenced partition; a damaged one needs repair (docs/troubleshooting.md, A partition is damaged). In a cluster, it may also wait for more bookies (docs/concepts/cluster.md, E, Qw and Qa)."
+          summary: "{{ $labels.job }}: no server answers Prometheus, so no other alert can fire"
+          description: "Start the server, or all nodes with their disks. If they run, Prometheus' page of targets says why it cannot read them, such as an expired token or certificate."
+      - alert: KeptlogInstanceDown
+        expr: up == 0 and on (job) keptlog_faults
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the server does not answer Prometheus"
+          description: "Start it if it has stopped; otherwise its log says what it waits for. In a cluster, don't stop another one until keptlog cluster status exits with 0."
+      # A broker without a session has an alert of its own.
+      - alert: KeptlogFault
+        expr: keptlog_faults > 0 unless on (job, instance) keptlog_cluster_session == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: the server, or one of its partitions or journals, accepts no writes"
+          description: "keptlog status on this server names the cause. The next start verifies a fenced partition; a damaged one needs repair (docs/troubleshooting.md, A partition is damaged). In a cluster, the cause may also be a wrong clock, the network, or too few bookies (docs/reference/nodes.md, When a node is unfit)."
       - alert: KeptlogSegmentDamaged
         expr: increase(keptlog_scrub_damaged_total[1h]) > 0
         labels: {severity: critical}
@@ -205,14 +224,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }}: stream {{ $labels.stream }} has too few writable bookies for a new ledger; missing: {{ $value }}"
-          description: "Ledgers in use accept writes until they are full or another bookie fails; after that, writes get 503. Start bookies, in other racks if racks are enforced, or reduce the stream's ensemble_size (docs/concepts/cluster.md, E, Qw and Qa)."
+          description: "Ledgers in use accept writes until they are full or another bookie fails; after that, writes get 503. Start the nodes or bookies that are down. If there are none, add some, in other racks if racks are enforced, or reduce the stream's ensemble_size (docs/concepts/cluster.md, E, Qw and Qa)."
       - alert: KeptlogNoSpareBookie
         expr: max by (job) (keptlog_attention{reason="no_spare_bookie"})
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: a stream needs every writable bookie, so its writes stop if one fails"
-          description: "keptlog status names the stream. Start another bookie, or reduce the stream's ensemble_size (docs/concepts/cluster.md, E, Qw and Qa)."
+          description: "keptlog status names the stream. Bring back the node or bookie that is down or full. If there is none, add one, or reduce the stream's ensemble_size (docs/concepts/cluster.md, E, Qw and Qa)."
       - alert: KeptlogNotRedundant
         expr: max by (job) (keptlog_attention{reason="not_redundant"})
         for: 10m
@@ -233,7 +252,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: copies of ledgers have been missing for more than 15 minutes: {{ $value }}"
-          description: "Check that AutoRecovery runs and that there are enough writable bookies for new copies. GET /bookies shows which bookies the copies were on. Don't stop another bookie until this is over (docs/reference/runbooks.md)."
+          description: "Start what is down, and check that enough bookies have room for new copies. Nodes make these by themselves, while separate bookies need AutoRecovery. GET /bookies shows which bookies the copies were on. Don't stop another bookie until this is over (docs/reference/runbooks.md)."
       - alert: KeptlogBelowWriteQuorum
         expr: sum by (job, stream) (keptlog_stream_below_write_quorum_messages) > 0
         for: 15m
@@ -260,14 +279,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: bookie {{ $labels.bookie }} is down"
-          description: "Start it again. If its disk is lost, start a new bookie, and decommission this one (docs/reference/runbooks.md)."
+          description: "keptlog cluster status says why. Start it if it has stopped. If its disk is lost, start a node under its old name with an empty directory; a separate bookie needs a replacement (docs/reference/runbooks.md)."
       - alert: KeptlogBookieSilent
         expr: min by (job, bookie) (keptlog_bookie_answers) == 0 unless min by (job, bookie) (keptlog_bookie_status) == -1
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: bookie {{ $labels.bookie }} is registered, but does not answer every broker"
-          description: "It is frozen or overloaded, or a broker cannot reach its admin port (httpServerEnabled=true). Restart a frozen bookie: until then, entries for it fill the brokers' memory (docs/reference/cluster.md, All bookies at a glance)."
+          description: "It is frozen, overloaded or cut off. A separate bookie also needs its admin port (httpServerEnabled=true). Restart a frozen bookie: until then, entries for it fill the brokers' memory (docs/reference/cluster.md, All bookies at a glance)."
       - alert: KeptlogBookieReadOnly
         expr: min by (job, bookie) (keptlog_bookie_status) == 0
         for: 5m
@@ -302,7 +321,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: the broker has no session with the metadata store"
-          description: "It serves no reads, and other brokers take its partitions. Check ZooKeeper and the network between them. If all brokers report this, ZooKeeper is down (docs/reference/cluster.md, When something fails)."
+          description: "It serves no reads, and other brokers take its partitions. On a node, keptlog cluster status says whether its disk hangs. Otherwise check ZooKeeper and the network. If all brokers report this, ZooKeeper is down (docs/reference/cluster.md, When something fails)."
       - alert: KeptlogPartitionsWithoutOwner
         expr: max by (job) (keptlog_cluster_partitions) - sum by (job) (keptlog_partitions * on (job, instance) keptlog_cluster_session) > 0
         for: 2m

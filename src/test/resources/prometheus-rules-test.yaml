@@ -3,6 +3,47 @@
 # In each test, all is well for 20 minutes, and the alert must not fire; then something breaks, and no other alert fires.
 rule_files: [../../../docs/monitoring/prometheus-rules.yaml]
 tests:
+  - name: KeptlogDown
+    interval: 1m
+    input_series:
+      - {series: 'up{job="keptlog", instance="broker-1"}', values: '1x20 0x40'}
+      - {series: 'up{job="keptlog", instance="broker-2"}', values: '1x20 0x40'}
+      - {series: 'up{job="other"}', values: '0x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogDown", job="keptlog"}', value: 1}]
+  - name: KeptlogDown
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_faults{job="queues", instance="pod-1"}', values: '0x20 stale'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogDown", job="queues"}', value: 1}]
+  - name: KeptlogInstanceDown
+    interval: 1m
+    input_series:
+      - {series: 'up{job="keptlog", instance="broker-1"}', values: '1x20 0x40'}
+      - {series: 'up{job="keptlog", instance="broker-2"}', values: '1x60'}
+      - {series: 'keptlog_faults{job="keptlog", instance="broker-2"}', values: '0x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogInstanceDown", instance="broker-1"}', value: 1}]
+  - name: KeptlogBrokerWithoutSession
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_faults{job="keptlog", instance="broker-1"}', values: '0x20 1x40'}
+      - {series: 'keptlog_cluster_session{job="keptlog", instance="broker-1"}', values: '1x20 0x40'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogBrokerWithoutSession", instance="broker-1"}', value: 1}]
   - name: KeptlogFault
     interval: 1m
     input_series:
