@@ -4,6 +4,7 @@ package io.keptlog.config;
 import com.sun.management.OperatingSystemMXBean;
 import io.keptlog.service.Micros;
 import io.keptlog.service.status.StatsService.HostProbe;
+import io.keptlog.storage.file.DiskCalls;
 import java.io.IOException;
 import java.io.Reader;
 import java.lang.management.ManagementFactory;
@@ -43,9 +44,9 @@ final class LocalHostProbe implements HostProbe {
         long free = 0;
         long total = 0;
         try {
-            FileStore store = Files.getFileStore(dataDir);
-            free = store.getUsableSpace();
-            total = store.getTotalSpace();
+            FileStore store = DiskCalls.read(() -> Files.getFileStore(dataDir));
+            free = DiskCalls.read(store::getUsableSpace);
+            total = DiskCalls.read(store::getTotalSpace);
         } catch (IOException e) {
             LOG.debug("Could not read the disk space", e);
         }

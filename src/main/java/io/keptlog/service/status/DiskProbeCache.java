@@ -9,19 +9,19 @@ import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Holds the latest result of the disk probe. The first probe runs on a thread of its own, so that a start does not wait for a slow disk. A
+ * Holds the latest result of the disk probe. Each probe runs on a thread of its own, so that nobody waits long for a slow disk. A
  * later request repeats it if the result is older than a minute; only one probe runs at a time, and other callers get the previous result.
  * Thread-safe.
  */
 public final class DiskProbeCache {
-    /** How long a request for the result waits for the first probe. */
+    /** How long a request for the result waits for a probe. */
     private static final int DISK_PROBE_WAIT_MILLIS = 2_000;
     /** Time between two probes: every user who may read servers can request one. */
     private static final int DISK_PROBE_EVERY_SECONDS = 60;
@@ -31,7 +31,7 @@ public final class DiskProbeCache {
 
     private final @Nullable Supplier<DiskProbeResult> probe;
     private final InstantSource clock;
-    private final ReentrantLock probing = new ReentrantLock();
+    private final AtomicBoolean probing = new AtomicBoolean();
     private final CountDownLatch first = new CountDownLatch(1);
     private volatile @Nullable DiskProbeResult last;
 
@@ -47,7 +47,6 @@ public final class DiskProbeCache {
     }
 
     private void probeFirst(Supplier<DiskProbeResult> disk) {
-        probing.lock();
         try {
             DiskProbeResult result = disk.get();
             last = result;
@@ -58,8 +57,15 @@ public final class DiskProbeCache {
                 LOG.warn("Acknowledged messages are only as durable as this disk; GET /durability shows the details");
             }
         } finally {
-            probing.unlock();
             first.countDown();
+        }
+    }
+
+    private void probeAgain(Supplier<DiskProbeResult> disk) {
+        try {
+            last = disk.get();
+        } finally {
+            probing.set(false);
         }
     }
 
@@ -72,19 +78,17 @@ public final class DiskProbeCache {
         return Optional.ofNullable(last);
     }
 
-    /** A result that is at most a minute old, or the previous one while another caller probes the disk. */
+    /** A result that is at most a minute old, or the previous one while a probe is under way. */
     public Optional<DiskProbeResult> fresh() {
         awaitFirst(Duration.ofMillis(DISK_PROBE_WAIT_MILLIS));
         DiskProbeResult seen = last;
         if (probe != null
                 && seen != null
                 && Duration.between(seen.time(), clock.instant()).abs().compareTo(EVERY) > 0
-                && probing.tryLock()) {
-            try {
-                last = probe.get();
-            } finally {
-                probing.unlock();
-            }
+                && probing.compareAndSet(false, true)) {
+            Supplier<DiskProbeResult> disk = probe;
+            Deadline.inMillis(DISK_PROBE_WAIT_MILLIS)
+                    .join(Thread.ofPlatform().daemon().name("disk-watch").start(() -> probeAgain(disk)));
         }
         return last();
     }

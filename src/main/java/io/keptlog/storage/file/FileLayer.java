@@ -34,9 +34,10 @@ public interface FileLayer {
     static FileLayer system() {
         boolean linux =
                 System.getProperty("os.name", "").toLowerCase(Locale.ROOT).startsWith("linux");
-        return linux && POSIX_MACHINES.contains(System.getProperty("os.arch", ""))
-                ? new PosixFiles()
-                : new PortableFiles();
+        return new CarrierSafeFiles(
+                linux && POSIX_MACHINES.contains(System.getProperty("os.arch", ""))
+                        ? new PosixFiles()
+                        : new PortableFiles());
     }
 
     StoreFile open(Path file, Mode mode) throws IOException;

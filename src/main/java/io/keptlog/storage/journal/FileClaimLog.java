@@ -25,7 +25,7 @@ record FileClaimLog(Journal journal, OffsetTable table, Incarnation partition, C
 
     @Override
     public Replay replay() {
-        journal.lock.lock();
+        journal.lockOrRefuse();
         try {
             ClaimRecords records = table.claims(partition).get(group);
             return new Replay(position(), records == null ? List.of() : records.list(), journal.end());
@@ -42,7 +42,7 @@ record FileClaimLog(Journal journal, OffsetTable table, Incarnation partition, C
         List<byte[]> encoded = changes.stream()
                 .map(change -> OffsetRecord.encode(List.of(change)))
                 .toList();
-        journal.lock.lock();
+        journal.lockOrRefuse();
         try {
             if (!position().equals(after)) {
                 return OptionalLong.empty();

@@ -145,7 +145,7 @@ public final class FileOffsetStore implements OffsetStore {
     @Override
     public long store(PartitionSpec partition, ConsumerKey consumer, long offset) {
         Incarnation incarnation = Incarnation.of(partition);
-        journal.lock.lock();
+        journal.lockOrRefuse();
         try {
             table.requireRoom(incarnation, consumer);
             ConsumerOffset before = table.get(incarnation, consumer);
@@ -160,7 +160,7 @@ public final class FileOffsetStore implements OffsetStore {
     @Override
     public long delete(PartitionSpec partition, ConsumerKey consumer) {
         Incarnation incarnation = Incarnation.of(partition);
-        journal.lock.lock();
+        journal.lockOrRefuse();
         try {
             if (!table.knows(incarnation, consumer)) {
                 throw new KeptlogException(

@@ -63,6 +63,7 @@ public final class Journal implements SyncTarget, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Journal.class);
     private static final long CHECKPOINT_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final long RESERVE_MILLIS = 5_000;
+    private static final long LOCK_WAIT_MILLIS = 5_000;
 
     final JournalSettings settings;
     final JournalEnvironment environment;
@@ -243,6 +244,17 @@ public final class Journal implements SyncTarget, AutoCloseable {
         } catch (IOException e) {
             LOG.warn("The disk space reserved for a full disk could not be used: {}", e.getMessage());
             return false;
+        }
+    }
+
+    /** Takes the {@link #lock} for a request. A stalled write holds it, and requests must not pile up behind that. */
+    void lockOrRefuse() {
+        if (!Deadline.inMillis(LOCK_WAIT_MILLIS).tryLock(lock)) {
+            throw KeptlogException.retryable(
+                    ErrorCode.TRANSIENT_NOT_ACCEPTED,
+                    "The disk has not finished an earlier write to the " + settings.component
+                            + "; nothing was changed.",
+                    1);
         }
     }
 

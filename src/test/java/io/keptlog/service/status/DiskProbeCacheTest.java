@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
@@ -63,6 +64,22 @@ class DiskProbeCacheTest {
         slow.countDown();
         watch.awaitFirst(LONG);
         assertThat(watch.last()).isPresent();
+    }
+
+    @Test
+    void aDiskThatStallsLaterLeavesThePreviousResult() {
+        Instant start = now.get();
+        var watch = new DiskProbeCache(Optional.of(() -> now.get().equals(start) ? probe() : slowProbe()), now::get);
+        watch.awaitFirst(LONG);
+        now.set(start.plusSeconds(61));
+        try {
+            assertThat(CompletableFuture.supplyAsync(
+                            () -> watch.fresh().orElseThrow().time()))
+                    .succeedsWithin(LONG)
+                    .isEqualTo(start);
+        } finally {
+            slow.countDown();
+        }
     }
 
     @Test
