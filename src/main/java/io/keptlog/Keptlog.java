@@ -7,6 +7,7 @@ import io.keptlog.config.ClusterConfiguration;
 import io.keptlog.config.FileStoreConfiguration;
 import io.keptlog.config.KeptlogProperties;
 import io.keptlog.config.NodeConfiguration;
+import io.keptlog.config.ProcessLog;
 import io.keptlog.config.ServerConfiguration;
 import io.keptlog.config.ServerLifecycle;
 import io.keptlog.config.StartFailure;
@@ -19,6 +20,7 @@ import org.slf4j.LoggerFactory;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.boot.context.event.ApplicationEnvironmentPreparedEvent;
+import org.springframework.boot.context.event.ApplicationStartedEvent;
 import org.springframework.boot.security.autoconfigure.UserDetailsServiceAutoConfiguration;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.event.ContextRefreshedEvent;
@@ -69,11 +71,20 @@ public class Keptlog {
         server.addListeners(GenericApplicationListener.forEventType(
                 ContextRefreshedEvent.class,
                 e -> lifecycle.set(e.getApplicationContext().getBean(ServerLifecycle.class))));
+        server.addListeners(
+                GenericApplicationListener.forEventType(
+                        ApplicationEnvironmentPreparedEvent.class, e -> ProcessLog.install()),
+                GenericApplicationListener.forEventType(
+                        ApplicationStartedEvent.class,
+                        e -> ProcessLog.useDirectory(e.getApplicationContext()
+                                .getBean(KeptlogProperties.class)
+                                .dataDir())));
         SpringApplication.getShutdownHandlers().add(() -> {
             ServerLifecycle started = lifecycle.get();
             if (started != null) {
                 started.exitIfFailed();
             }
+            ProcessLog.finish();
         });
         server.run(args);
     }

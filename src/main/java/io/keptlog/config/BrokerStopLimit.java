@@ -42,7 +42,7 @@ final class BrokerStopLimit implements ApplicationListener<ContextClosedEvent> {
         if (store.isZooKeeperSilentUntil(Deadline.in(ANSWER))) {
             LOG.warn("ZooKeeper does not answer, so this broker exits without finishing its stop. The bookies have all"
                     + " acknowledged writes, but an archive may lack the newest ones.");
-            Runtime.getRuntime().halt(EXIT_CODE_SIGTERM);
+            ProcessLog.halt(EXIT_CODE_SIGTERM);
         }
     }
 }

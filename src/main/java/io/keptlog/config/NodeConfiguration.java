@@ -72,7 +72,7 @@ public class NodeConfiguration {
     private static void endStop() {
         LOG.warn(
                 "This node exits without finishing its stop. The bookies have all acknowledged writes, but an archive may lack the newest ones.");
-        Runtime.getRuntime().halt(EXIT_CODE_SIGTERM);
+        ProcessLog.halt(EXIT_CODE_SIGTERM);
     }
 
     private static NodeSettings settings(KeptlogProperties properties) {
@@ -101,6 +101,6 @@ public class NodeConfiguration {
     /** A graceful stop would need the role that has failed. */
     private static void end(String reason) {
         LOG.error("This node exits, and the others take over. {}", reason);
-        Runtime.getRuntime().halt(EXIT_CODE_FAILED);
+        ProcessLog.halt(EXIT_CODE_FAILED);
     }
 }

@@ -101,7 +101,7 @@ public final class ServerLifecycle implements SmartLifecycle {
     /** The last step of a stop: ends the process with exit code 1 when something could not be synced or closed. */
     public void exitIfFailed() {
         if (failed) {
-            Runtime.getRuntime().halt(EXIT_CODE_FAILED);
+            ProcessLog.halt(EXIT_CODE_FAILED);
         }
     }
 

@@ -17,6 +17,7 @@ import io.keptlog.metrics.AttentionGauge;
 import io.keptlog.metrics.ClusterMeters;
 import io.keptlog.metrics.IdempotencyMeters;
 import io.keptlog.metrics.JobDurations;
+import io.keptlog.metrics.LogMeters;
 import io.keptlog.metrics.ServiceMeters;
 import io.keptlog.metrics.StoreMeters;
 import io.keptlog.metrics.UsageMeters;
@@ -91,6 +92,7 @@ final class MetricsPage {
     private static void ofServer(PrometheusMeterRegistry registry) {
         AtRisk atRisk = Samples.of(AtRisk.class);
         new ServiceMeters(registry).liveReaders(() -> 0);
+        var unusedLog = new LogMeters(registry);
         var store = new StoreMeters(registry);
         store.watch(() -> atRisk, () -> 0, () -> 0);
         store.watchRecovery(() -> 0, () -> 0, () -> 0);
