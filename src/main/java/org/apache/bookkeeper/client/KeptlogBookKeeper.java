@@ -10,6 +10,7 @@ import org.apache.bookkeeper.net.BookieId;
 import org.apache.bookkeeper.proto.BookieClient;
 import org.apache.bookkeeper.proto.BookieClientImpl;
 import org.apache.bookkeeper.proto.BookkeeperInternalCallbacks.WriteCallback;
+import org.apache.bookkeeper.proto.KeptlogBookieClient;
 import org.apache.bookkeeper.stats.StatsLogger;
 import org.apache.zookeeper.ZooKeeper;
 import org.jspecify.annotations.NullMarked;
@@ -22,16 +23,25 @@ import org.jspecify.annotations.Nullable;
 @NullMarked
 @SuppressWarnings("try") // The library's close can be interrupted.
 public final class KeptlogBookKeeper extends BookKeeper {
+    private final BookieClientImpl connections;
     private volatile @Nullable BookieClient forHandles;
 
     public KeptlogBookKeeper(ClientConfiguration conf, ZooKeeper zooKeeper, StatsLogger stats)
             throws IOException, InterruptedException, BKException {
         super(conf, zooKeeper, null, null, stats, null, null, null);
+        connections = new KeptlogBookieClient(
+                (BookieClientImpl) super.getBookieClient(),
+                conf,
+                eventLoopGroup,
+                getClientCtx(),
+                stats,
+                getBookieAddressResolver());
+        forHandles = connections;
     }
 
-    /** The library's own client. */
+    /** Reaches the bookies directly. */
     public BookieClientImpl connections() {
-        return (BookieClientImpl) super.getBookieClient();
+        return connections;
     }
 
     /**
@@ -57,6 +67,12 @@ public final class KeptlogBookKeeper extends BookKeeper {
 
     public void sendThrough(BookieClient client) {
         forHandles = client;
+    }
+
+    @Override
+    public void close() throws BKException, InterruptedException {
+        connections.close();
+        super.close();
     }
 
     @Override
