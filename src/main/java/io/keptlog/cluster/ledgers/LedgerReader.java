@@ -350,7 +350,7 @@ final class LedgerReader implements AutoCloseable {
     }
 
     /**
-     * Whole frames for the archive, beginning with the one that holds the offset, until they count as so many bytes.
+     * Whole frames for the archive, beginning with the one that holds the offset, until they count as so many bytes or the bookies stop answering.
      *
      * @throws KeptlogException PARTITION_DAMAGED: entries are lost there. The archive may still have them, and must not replace them by a gap
      */
@@ -371,7 +371,14 @@ final class LedgerReader implements AutoCloseable {
                 next = found.getLast().endOffset()) {
             int before = found.size();
             StoredFrame near = recent.find(next);
-            long unused = near == null ? scan(next, endOffset, deadline, take) : take.applyAsLong(near);
+            try {
+                long unused = near == null ? scan(next, endOffset, deadline, take) : take.applyAsLong(near);
+            } catch (KeptlogException e) {
+                if (found.isEmpty() || EntryReader.isDamage(e)) {
+                    throw e;
+                }
+                break;
+            }
             if (found.size() == before) {
                 throw damaged(next, endOffset);
             }
@@ -417,14 +424,20 @@ final class LedgerReader implements AutoCloseable {
         boolean afterDamage = false;
         long first = start.entryId();
         long step = 1;
+        // A caller that can use some of the frames must get them before it gives up, or it would only ask again.
+        Deadline forMore = purpose == Purpose.REPLAY ? deadline : Deadline.inNanos(deadline.remainingNanos() / 2);
         for (Map.Entry<Long, Long> ledger :
                 ledgers.tailMap(start.ledgerId(), true).entrySet()) {
             long count = ledger.getValue();
             while (first < count) {
                 List<StoredFrame> frames;
                 try {
-                    frames =
-                            surviving.range(ledger.getKey(), first, Math.min(count, first + step) - 1, count, deadline);
+                    frames = surviving.range(
+                            ledger.getKey(),
+                            first,
+                            Math.min(count, first + step) - 1,
+                            count,
+                            next > fromOffset ? forMore : deadline);
                 } catch (KeptlogException e) {
                     if (purpose != Purpose.REPLAY || !EntryReader.isDamage(e)) {
                         throw e;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ledgers;
 
+import com.google.common.collect.Iterators;
 import io.keptlog.cluster.bookies.BookieMonitor;
 import io.keptlog.cluster.ledgers.StoredFrame.EntryPosition;
 import io.keptlog.cluster.metadata.ClusterMetadata;
@@ -21,6 +22,7 @@ import io.keptlog.storage.OffsetStore.ConsumerOffset;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -37,9 +39,6 @@ import java.util.function.LongConsumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.LongStream;
-import org.apache.bookkeeper.client.api.LedgerEntries;
-import org.apache.bookkeeper.client.api.LedgerEntry;
-import org.apache.bookkeeper.client.api.ReadHandle;
 import org.apache.bookkeeper.client.api.WriteHandle;
 import org.apache.bookkeeper.net.BookieId;
 import org.jspecify.annotations.Nullable;
@@ -56,7 +55,10 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     /** Records of claims can be large, and the next owner reads them all. */
     private static final int BYTES_MAX = 32 << 20;
 
-    private static final int ENTRIES_PER_READ = 500;
+    /** Of a snapshot. Otherwise the last entries of a large one would time out behind the others, at each attempt. */
+    private static final int UNANSWERED_MAX_BYTES = 1 << 20;
+
+    private static final int ENTRY_COST_MIN_BYTES = 1 << 10;
     private static final int SHARED_ENTRY_MAX_BYTES = 256 << 10;
 
     private static final int OPEN_WAIT_MILLIS = 20_000;
@@ -115,6 +117,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
      *
      * @param numbers gives every write of this broker a different number
      * @param highWaterMark the last entry that an earlier owner has seen confirmed
+     * @param replay is given to the next attempt if this one fails, and must not be used again otherwise
      * @param lost is told the ledger if its bookies have lost entries, or have only bad copies of them. The offsets
      *     then go back to the state before the first of those
      */
@@ -127,6 +130,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
             ConsumerLimit limit,
             AtomicLong numbers,
             EntryPosition highWaterMark,
+            OffsetReplay replay,
             LongConsumer lost) {
         this.limit = limit;
         this.client = client;
@@ -140,7 +144,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
         this.newest = firstNumber;
         this.pointer = Pointer.read(metadata, path);
         if (pointer != null) {
-            takeOver(pointer, recover(pointer.ledgerId(), highWaterMark, lost, Deadline.inMillis(OPEN_WAIT_MILLIS)));
+            takeOver(pointer, recover(pointer.ledgerId(), highWaterMark, replay, lost));
         }
     }
 
@@ -154,7 +158,17 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
             ConsumerLimit limit,
             AtomicLong numbers,
             LongConsumer lost) {
-        this(client, metadata, partition, policy, bookieMonitor, limit, numbers, EntryPosition.NONE, lost);
+        this(
+                client,
+                metadata,
+                partition,
+                policy,
+                bookieMonitor,
+                limit,
+                numbers,
+                EntryPosition.NONE,
+                new OffsetReplay(client),
+                lost);
     }
 
     /** With too few bookies for a new ledger, the offsets can still be read. A new version of the name then stops the former owner from starting one. */
@@ -176,55 +190,19 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     }
 
     /** Returns false if nothing is left of the offsets. */
-    private boolean recover(long ledgerId, EntryPosition highWaterMark, LongConsumer lost, Deadline deadline) {
+    private boolean recover(long ledgerId, EntryPosition highWaterMark, OffsetReplay replay, LongConsumer lost) {
+        var deadline = Deadline.inMillis(OPEN_WAIT_MILLIS);
         // The ledger's snapshot was confirmed before the pointer named it, so it had at least one entry.
         var mark = new EntryPosition(ledgerId, highWaterMark.ledgerId() == ledgerId ? highWaterMark.entryId() : 0);
         LedgerRecovery.End end = LedgerRecovery.recover(client, ledgerId, mark, deadline);
         recoverAgain = end.complete() ? null : Deadline.inMillis(RECOVER_AGAIN_MILLIS);
-        long last = end.entries() - 1;
-        ReadHandle handle =
-                ClusterErrors.await(client.openLedger(ledgerId), deadline, "The consumer offsets cannot be read");
-        try {
-            long next = 0;
-            // After a failed read, shorter ones find the first lost entry.
-            for (int step = ENTRIES_PER_READ; next <= last && step > 0; ) {
-                long to = Math.min(last, next + step - 1);
-                if (applyUnlessLost(handle, next, to, deadline)) {
-                    next = to + 1;
-                } else {
-                    step /= 2;
-                }
-            }
-            if (next <= Math.max(last, mark.entryId())) {
-                lost.accept(ledgerId);
-            }
-            return next > 0;
-        } catch (ExecutionException | TimeoutException e) {
-            throw ClusterErrors.unavailable("The consumer offsets cannot be read", e);
-        } finally {
-            var ignored = handle.closeAsync();
+        long read = replay.read(ledgerId, end.entries(), deadline);
+        if (read < Math.max(end.entries(), mark.entryId() + 1)) {
+            lost.accept(ledgerId);
         }
-    }
-
-    private boolean applyUnlessLost(ReadHandle from, long first, long last, Deadline deadline)
-            throws ExecutionException, TimeoutException {
-        try (LedgerEntries read = deadline.get(from.readAsync(first, last))) {
-            for (LedgerEntry entry : read) {
-                OffsetEntry.apply(entry.getEntryBytes(), offsets, claims);
-            }
-            return true;
-        } catch (ExecutionException e) {
-            if (LedgerClient.isAbsentFromBookies(e.getCause())) {
-                return false;
-            }
-            // The caller narrows a longer range down to one entry.
-            var entry = new EntryPosition(from.getId(), first);
-            if (LedgerClient.isBadCopy(e.getCause())
-                    && (first < last || LedgerSurvey.hasNoGoodCopy(client, entry, deadline))) {
-                return false;
-            }
-            throw e;
-        }
+        offsets.putAll(replay.offsets);
+        claims.putAll(replay.claims);
+        return read > 0;
     }
 
     /** The last entry that the bookies have confirmed to this owner. Never waits. */
@@ -252,7 +230,7 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
         long snapshotEnd;
         try {
             fresh = deadline.get(client.createLedger(policy, path.getBytes(StandardCharsets.UTF_8)));
-            snapshotEnd = deadline.get(appendSnapshot(fresh));
+            snapshotEnd = writeSnapshot(fresh, deadline);
         } catch (ExecutionException | TimeoutException e) {
             throw ClusterErrors.unavailable("No ledger can be created for the consumer offsets", e);
         }
@@ -302,19 +280,31 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
         }
     }
 
-    /** BookKeeper confirms entries in their order, so the last one stands for all. */
-    private CompletableFuture<Long> appendSnapshot(WriteHandle to) {
-        List<byte[]> parts = OffsetEntry.snapshot(offsets.values());
-        CompletableFuture<Long> last = to.appendAsync(parts.getFirst());
-        for (byte[] part : parts.subList(1, parts.size())) {
-            last = to.appendAsync(part);
-        }
-        for (Map.Entry<ConsumerKey, ClaimRecords> group : claims.entrySet()) {
-            for (ClaimRecord record : group.getValue().list()) {
-                last = to.appendAsync(OffsetEntry.claims(group.getKey(), record));
+    /** Returns the last entry, or deletes the ledger. BookKeeper confirms entries in their order, so one stands for all before it. */
+    private long writeSnapshot(WriteHandle to, Deadline deadline) throws ExecutionException, TimeoutException {
+        Iterator<byte[]> parts = Iterators.concat(
+                OffsetEntry.snapshot(offsets.values()).iterator(),
+                Iterators.concat(Iterators.transform(
+                        claims.entrySet().iterator(),
+                        group -> Iterators.transform(
+                                group.getValue().list().iterator(),
+                                record -> OffsetEntry.claims(group.getKey(), record)))));
+        try {
+            long last = -1;
+            for (long unanswered = 0; parts.hasNext(); ) {
+                byte[] part = parts.next();
+                CompletableFuture<Long> written = to.appendAsync(part);
+                unanswered += Math.max(part.length, ENTRY_COST_MIN_BYTES);
+                if (unanswered >= UNANSWERED_MAX_BYTES || !parts.hasNext()) {
+                    last = deadline.get(written);
+                    unanswered = 0;
+                }
             }
+            return last;
+        } catch (ExecutionException | TimeoutException e) {
+            var ignored = client.deleteLedger(to.getId());
+            throw e;
         }
-        return last;
     }
 
     /** Returns null if another broker has moved it meanwhile. */

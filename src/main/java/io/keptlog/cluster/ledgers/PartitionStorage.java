@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ledgers;
 
+import com.github.benmanes.caffeine.cache.Cache;
+import com.github.benmanes.caffeine.cache.Caffeine;
+import com.github.benmanes.caffeine.cache.Scheduler;
 import io.keptlog.cluster.bookies.BookieMonitor;
 import io.keptlog.cluster.ledgers.PartitionRecords.PartitionRecord;
 import io.keptlog.cluster.ledgers.StoredFrame.EntryPosition;
@@ -26,6 +29,7 @@ import io.keptlog.domain.message.BufferPool;
 import io.keptlog.storage.ConsumerLimit;
 import io.keptlog.storage.frame.FrameChain;
 import io.keptlog.storage.producer.ProducerStates;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.time.ZoneOffset;
 import java.util.List;
@@ -70,6 +74,12 @@ public final class PartitionStorage {
     private final ConsumerLimit consumerLimit;
     private final Executor background = new PriorityExecutor(Thread::startVirtualThread);
     private final AtomicLong offsetWrites = new AtomicLong();
+
+    /** What failed openings have read of the consumer offsets, by the name of their partition. */
+    private final Cache<String, OffsetReplay> unfinishedReplays = Caffeine.newBuilder()
+            .expireAfterWrite(Duration.ofMinutes(1))
+            .scheduler(Scheduler.systemScheduler())
+            .build();
 
     /**
      * @param readMemory memory for all partitions
@@ -429,16 +439,24 @@ public final class PartitionStorage {
     /** Fences the former owner's ledger of consumer offsets, and reads it. */
     public OffsetLedger openOffsets(PartitionSpec spec, QuorumPolicy policy) {
         PartitionRecord record = records.find(spec);
-        return new OffsetLedger(
-                client,
-                metadata,
-                name(spec),
-                policy,
-                bookieMonitor,
-                consumerLimit,
-                offsetWrites,
-                record == null ? EntryPosition.NONE : record.mark().offsets(),
-                losses(spec)::consumerOffsets);
+        OffsetReplay replay = Objects.requireNonNullElseGet(
+                unfinishedReplays.asMap().remove(name(spec)), () -> new OffsetReplay(client));
+        try {
+            return new OffsetLedger(
+                    client,
+                    metadata,
+                    name(spec),
+                    policy,
+                    bookieMonitor,
+                    consumerLimit,
+                    offsetWrites,
+                    record == null ? EntryPosition.NONE : record.mark().offsets(),
+                    replay,
+                    losses(spec)::consumerOffsets);
+        } catch (KeptlogException e) {
+            unfinishedReplays.put(name(spec), replay);
+            throw e;
+        }
     }
 
     /**

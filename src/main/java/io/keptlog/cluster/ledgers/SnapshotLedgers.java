@@ -71,6 +71,7 @@ final class SnapshotLedgers {
     private final class Blocks implements KeyBlockStore<RuntimeException> {
         private final Deque<Long> announced = new ArrayDeque<>();
         private final Map<Long, CompletableFuture<byte[]>> reading = new HashMap<>();
+        private int atOnce = READS_AT_ONCE;
         private boolean missing;
 
         @Override
@@ -85,12 +86,20 @@ final class SnapshotLedgers {
 
         @Override
         public byte @Nullable [] load(long id) {
-            while (reading.size() < READS_AT_ONCE && !announced.isEmpty()) {
+            while (reading.size() < atOnce && !announced.isEmpty()) {
                 long next = announced.remove();
                 reading.put(next, entry(next));
             }
+            announced.remove(id);
             CompletableFuture<byte[]> begun = reading.remove(id);
-            byte[] block = await(id, begun == null ? entry(id) : begun);
+            byte[] block;
+            try {
+                block = await(id, begun == null ? entry(id) : begun);
+            } catch (KeptlogException e) {
+                // It may have timed out among the others, and the next opening would ask for as many again.
+                atOnce = 1;
+                block = await(id, entry(id));
+            }
             missing |= block == null;
             return block;
         }
