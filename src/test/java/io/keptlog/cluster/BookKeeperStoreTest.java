@@ -9,6 +9,7 @@ import static io.keptlog.storage.TestLogs.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.InsecureChannelCredentials;
+import io.keptlog.cluster.ledgers.LedgerFixture;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.cluster.ownership.Brokers.Broker;
 import io.keptlog.cluster.peer.ClusterSecret;
@@ -26,11 +27,13 @@ import io.keptlog.domain.Durability.Evidence;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
+import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.QuorumPolicy;
 import io.keptlog.domain.RecoveryReport;
 import io.keptlog.domain.RecoveryReport.Action;
 import io.keptlog.domain.RecoveryReport.Found;
 import io.keptlog.domain.RecoveryReport.KeptReport;
+import io.keptlog.domain.catalog.CatalogChange.StreamUpdated;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.Appended;
 import io.keptlog.storage.RecoveryReports;
@@ -41,6 +44,7 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -187,6 +191,35 @@ class BookKeeperStoreTest {
                 .flatExtracting(s -> s.replication().streamDepths())
                 .filteredOn(s -> s.streamId() == ref.streamId())
                 .containsExactly(new StreamDepth(ref.streamId(), DepthCounts.full(3), 0));
+    }
+
+    @Test
+    void consumerOffsetsFollowTheChangedCopiesOfTheirStream() throws Exception {
+        PartitionRef ref = createTopic(first, 1, Map.of());
+        PartitionSpec spec = log(first, ref).spec();
+        var consumer = new ConsumerKey(ConsumerKey.Kind.CONSUMER, 1);
+        Supplier<Evidence> store = () -> {
+            long number = first.offsets().store(spec, consumer, 0);
+            return first.offsets().syncTarget(spec).awaitPersisted(number, soon());
+        };
+        assertThat(store.get().copies()).isEqualTo(2);
+
+        first.catalog()
+                .change(state -> new StreamUpdated(
+                        ref.streamId(),
+                        "three-copies",
+                        Map.of("ensemble_size", "3", "write_quorum", "3", "ack_quorum", "3")));
+        Awaitility.await()
+                .atMost(Duration.ofSeconds(40))
+                .until(() -> store.get().copies() == 3);
+        try (var other = new LedgerFixture(cluster)) {
+            long ledger = store.get().ledgerId();
+            assertThat(other.client
+                            .ledgers(List.of(ledger), Map.of(), soon())
+                            .getFirst()
+                            .policy())
+                    .isEqualTo(new QuorumPolicy(3, 3, 3));
+        }
     }
 
     @Test

@@ -35,6 +35,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -63,11 +64,11 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
 
     private static final int OPEN_WAIT_MILLIS = 20_000;
     private static final int RECOVER_AGAIN_MILLIS = 1_000;
+    private static final int REWRITE_AGAIN_MILLIS = 30_000;
 
     private final LedgerClient client;
     private final ClusterMetadata metadata;
     private final String path;
-    private final QuorumPolicy policy;
     private final BookieMonitor bookieMonitor;
     private final ConsumerLimit limit;
     private final AtomicLong numbers;
@@ -95,6 +96,12 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
     private final List<byte[]> waiting = new ArrayList<>();
 
     private int waitingBytes;
+    /** Of the next ledger. */
+    private volatile QuorumPolicy policy;
+
+    /** When {@link #follow} replaces the present ledger; null while that has the wanted policy. */
+    private volatile @Nullable Deadline rewriteDue;
+
     private volatile boolean sharesEntries;
 
     private long bytes;
@@ -259,6 +266,24 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
 
     static boolean exists(ClusterMetadata metadata, String partition) {
         return Pointer.read(metadata, path(partition)) != null;
+    }
+
+    /**
+     * Moves the offsets to a ledger with this policy, unless they have it. One thread at a time calls this.
+     *
+     * @throws KeptlogException the present ledger stays until a later call
+     */
+    public void follow(QuorumPolicy wanted, BooleanSupplier enoughBookies) {
+        Deadline due = rewriteDue;
+        if ((!wanted.equals(policy) || (due != null && due.passed())) && enoughBookies.getAsBoolean()) {
+            policy = wanted;
+            // Writers wait during an attempt.
+            rewriteDue = Deadline.inMillis(REWRITE_AGAIN_MILLIS);
+            if (locked(() -> pointer != null)) {
+                rewriteIfOn(bookie -> true);
+            }
+            rewriteDue = null;
+        }
     }
 
     /** Starts a new ledger, which has all its copies, if the present one is a former owner's or uses a doubtful bookie. */
@@ -616,7 +641,12 @@ public final class OffsetLedger implements LedgerSyncTarget, AutoCloseable {
                 .map(BookieId::toString)
                 .toList();
         Durability reached = bookieMonitor.allSynced(bookies) ? Durability.PERSISTED : Durability.REPLICATED;
-        return new Evidence(reached, Evidence.StoredIn.ACK_QUORUM, policy.ackQuorum(), written.getId(), entryId);
+        return new Evidence(
+                reached,
+                Evidence.StoredIn.ACK_QUORUM,
+                written.getLedgerMetadata().getAckQuorumSize(),
+                written.getId(),
+                entryId);
     }
 
     @Override

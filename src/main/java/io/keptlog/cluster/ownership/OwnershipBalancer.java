@@ -3,6 +3,7 @@ package io.keptlog.cluster.ownership;
 
 import io.keptlog.cluster.ledgers.LedgerClient;
 import io.keptlog.cluster.ledgers.LedgerLog;
+import io.keptlog.cluster.ledgers.OffsetLedger;
 import io.keptlog.cluster.ledgers.PartitionStorage;
 import io.keptlog.cluster.metadata.ClusterCatalog;
 import io.keptlog.domain.Deadline;
@@ -152,9 +153,12 @@ public final class OwnershipBalancer implements AutoCloseable {
         if (log != null) {
             log.maintain(policy);
         }
+        OffsetLedger offsets = partition.offsetsIfOpen();
         // A read-only partition is opened again when there are enough bookies.
         if (log == null ? canCreateLedger(policy) : log.isFenced()) {
             ownership.drop(partition);
+        } else if (log != null && offsets != null) {
+            offsets.follow(policy, log::canCreateLedger);
         }
     }
 
