@@ -30,6 +30,7 @@ import io.keptlog.cluster.ownership.PartitionHandover;
 import io.keptlog.cluster.ownership.PartitionLocks;
 import io.keptlog.cluster.ownership.PartitionOwnership;
 import io.keptlog.cluster.ownership.PartitionRouter;
+import io.keptlog.cluster.ownership.Pauses;
 import io.keptlog.cluster.ownership.ServedPartitions;
 import io.keptlog.cluster.peer.ArchiveCalls;
 import io.keptlog.cluster.peer.BrokerClocks;
@@ -101,6 +102,7 @@ public final class BookKeeperStore implements AutoCloseable {
     private final MajorityClock clock;
     private final BrokerClocks brokerClocks;
     private final FitnessCheck fitness;
+    private final Pauses pauses;
     private final ClusterMetadata metadata;
     private final ClusterKeys keys;
     private final LedgerClient client;
@@ -192,9 +194,20 @@ public final class BookKeeperStore implements AutoCloseable {
         ownership = new PartitionOwnership(catalog, brokers, fitness, storage, staleMetadata, executor);
         router = new PartitionRouter(brokers, ownership);
         handover = new PartitionHandover(brokers, ownership, peers, executor);
-        balancer = new OwnershipBalancer(catalog, brokers, ownership, router, handover, client, fitness, executor);
+        pauses = new Pauses(metadata, clock);
+        balancer =
+                new OwnershipBalancer(catalog, brokers, ownership, router, handover, client, fitness, pauses, executor);
         logs = new ClusterLogs(
-                catalog, storage, ownership, router, handover, peers, readMemory.unread(), fitness, balancer::wake);
+                catalog,
+                storage,
+                ownership,
+                router,
+                handover,
+                peers,
+                readMemory.unread(),
+                fitness,
+                pauses,
+                balancer::wake);
         offsets = new ClusterOffsets(ownership, router, peers, settings.writeTimeout());
         claims = new ClusterClaims(catalog, ownership, router, peers);
 
@@ -303,6 +316,7 @@ public final class BookKeeperStore implements AutoCloseable {
         // here.
         catalog.refresh();
         catalog.prepare();
+        pauses.exchange();
     }
 
     private void start() {

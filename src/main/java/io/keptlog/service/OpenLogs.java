@@ -23,6 +23,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.function.LongUnaryOperator;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -126,6 +127,11 @@ public final class OpenLogs {
             }
             return move.get();
         });
+    }
+
+    /** See {@link PartitionLogs#latestAppendTimes}. */
+    public LongUnaryOperator latestAppendTimes() {
+        return logs.latestAppendTimes();
     }
 
     public Fitness fitness() {

@@ -10,6 +10,7 @@ import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogState.Tombstone;
 import java.util.Collection;
 import java.util.List;
+import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -57,6 +58,14 @@ public interface PartitionLogs extends AutoCloseable {
     /** Makes no calls. A single node has nobody to compare itself with, and nobody to hand over to. */
     default Fitness fitness() {
         return Fitness.FIT;
+    }
+
+    /**
+     * Turns the date of a message into the latest time at which it can have been appended, both in microseconds. They differ after a broker's machine was paused.
+     * Ask after reading the time that the result is compared with. Makes no calls.
+     */
+    default LongUnaryOperator latestAppendTimes() {
+        return LongUnaryOperator.identity();
     }
 
     AtRisk atRisk();

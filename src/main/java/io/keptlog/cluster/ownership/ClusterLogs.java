@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -50,6 +51,7 @@ public final class ClusterLogs implements PartitionLogs {
     private final SharedBytes unread;
     private final RestoredEnds restored;
     private final FitnessCheck fitness;
+    private final Pauses pauses;
     private final Runnable partitionsCreated;
     private final Map<PartitionRef, ForwardingLog> logs = new ConcurrentHashMap<>();
     private volatile boolean draining;
@@ -66,8 +68,10 @@ public final class ClusterLogs implements PartitionLogs {
             PeerClient peers,
             SharedBytes unread,
             FitnessCheck fitness,
+            Pauses pauses,
             Runnable partitionsCreated) {
         this.fitness = fitness;
+        this.pauses = pauses;
         this.catalog = catalog;
         this.storage = storage;
         this.ownership = ownership;
@@ -139,6 +143,11 @@ public final class ClusterLogs implements PartitionLogs {
             ownership.release(owned, Deadline.inMillis(1));
         }
         storage.delete(spec);
+    }
+
+    @Override
+    public LongUnaryOperator latestAppendTimes() {
+        return pauses.latestAppendTimes();
     }
 
     @Override

@@ -56,6 +56,7 @@ public final class OwnershipBalancer implements AutoCloseable {
     private final PartitionHandover handover;
     private final LedgerClient client;
     private final FitnessCheck fitness;
+    private final Pauses pauses;
     private final Executor executor;
     private final Semaphore openings = new Semaphore(OPENINGS_AT_ONCE);
     private final HighWaterMarkWriter marks;
@@ -72,8 +73,10 @@ public final class OwnershipBalancer implements AutoCloseable {
             PartitionHandover handover,
             LedgerClient client,
             FitnessCheck fitness,
+            Pauses pauses,
             Executor executor) {
         this.fitness = fitness;
+        this.pauses = pauses;
         this.catalog = catalog;
         this.brokers = brokers;
         this.ownership = ownership;
@@ -109,9 +112,11 @@ public final class OwnershipBalancer implements AutoCloseable {
             ownership.dropAll();
             router.forgetOtherOwners();
             fitness.checkForPause();
+            pauses.exchange();
             brokers.acknowledgeSessionLoss();
             return;
         }
+        pauses.exchange();
         brokers.setUnfit(fitness.fitness().against(Duty.OWN).isPresent());
         if (resumed) {
             // After a failure, the next round tries again.

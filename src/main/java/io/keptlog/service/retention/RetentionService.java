@@ -42,6 +42,7 @@ import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.LongUnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -370,10 +371,11 @@ public final class RetentionService implements AutoCloseable {
         List<Segments> found = specs.stream().map(this::segmentsOf).toList();
         // One time for all, so that the ages can be compared.
         long now = Micros.now(clock);
+        LongUnaryOperator latest = openLogs.latestAppendTimes();
         List<List<AgedSegment>> aged = new ArrayList<>();
         for (int i = 0; i < specs.size(); i++) {
             warnOfFutureDates(specs.get(i).ref(), SegmentAges.newestAppendMicros(found.get(i)), now);
-            aged.add(ages.of(specs.get(i), found.get(i), now));
+            aged.add(ages.of(specs.get(i), found.get(i), now, latest));
         }
         return aged;
     }

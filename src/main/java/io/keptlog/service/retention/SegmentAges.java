@@ -10,6 +10,7 @@ import io.keptlog.storage.PartitionLog.Segments;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongUnaryOperator;
 
 /**
  * Tells how old segments are. Append times never decrease, so after a clock was ahead they lie in the future and say nothing about the age. Such
@@ -33,11 +34,19 @@ final class SegmentAges {
      */
     record AgedSegment(long endOffset, long sizeBytes, long ageMicros, boolean active, long openMicros) {}
 
-    /** The partition's segments, oldest first. */
-    List<AgedSegment> of(PartitionSpec partition, Segments segments, long nowMicros) {
+    /**
+     * The partition's segments, oldest first.
+     *
+     * @param latest see {@link io.keptlog.storage.PartitionLogs#latestAppendTimes}
+     */
+    List<AgedSegment> of(PartitionSpec partition, Segments segments, long nowMicros, LongUnaryOperator latest) {
         List<AgedSegment> aged = new ArrayList<>();
         for (SealedSegment sealed : segments.sealed()) {
-            long age = Math.max(0, nowMicros - lastAppend(partition, sealed, nowMicros));
+            long age = Math.max(
+                    0,
+                    nowMicros
+                            - lastAppend(
+                                    partition, sealed, latest.applyAsLong(sealed.newestAppendMicros()), nowMicros));
             aged.add(new AgedSegment(sealed.endOffset(), sealed.sizeBytes(), age, false, 0));
         }
         ActiveSegment active = segments.active();
@@ -47,15 +56,15 @@ final class SegmentAges {
                 // It began when the segment before it was sealed. Without one, it may be of any age.
                 open = aged.isEmpty() ? Long.MAX_VALUE : aged.getLast().ageMicros();
             }
-            long age = Math.max(0, nowMicros - active.newestAppendMicros());
+            long age = Math.max(0, nowMicros - latest.applyAsLong(active.newestAppendMicros()));
             aged.add(new AgedSegment(active.endOffset(), active.sizeBytes(), age, true, open));
         }
         return aged;
     }
 
-    private long lastAppend(PartitionSpec partition, SealedSegment segment, long nowMicros) {
-        if (!isFuture(segment.newestAppendMicros(), nowMicros)) {
-            return segment.newestAppendMicros();
+    private long lastAppend(PartitionSpec partition, SealedSegment segment, long newestMicros, long nowMicros) {
+        if (!isFuture(newestMicros, nowMicros)) {
+            return newestMicros;
         }
         if (segment.sealedMicros() > 0 && !isFuture(segment.sealedMicros(), nowMicros)) {
             return segment.sealedMicros();

@@ -8,7 +8,11 @@ import static io.keptlog.cluster.ledgers.LedgerFixture.readAll;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
+import static org.mockito.ArgumentMatchers.any;
+import static org.mockito.ArgumentMatchers.anyBoolean;
+import static org.mockito.ArgumentMatchers.anyLong;
 import static org.mockito.Mockito.mock;
+import static org.mockito.Mockito.when;
 
 import io.keptlog.cluster.BookKeeperStore;
 import io.keptlog.cluster.LocalCluster;
@@ -19,16 +23,24 @@ import io.keptlog.domain.Fitness.Cause;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.PartitionSpec;
+import io.keptlog.domain.ServiceObserver;
+import io.keptlog.domain.catalog.CatalogChange.TopicUpdated;
+import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.archive.ArchiveService;
 import io.keptlog.service.retention.DeletionGuard;
+import io.keptlog.service.retention.DiskSpace;
+import io.keptlog.service.retention.RetentionService;
+import io.keptlog.service.retention.WaitingJobs;
 import io.keptlog.system.harness.Await;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -36,6 +48,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("long")
 class WrongClockTest {
     private static final Duration PATIENCE = Duration.ofSeconds(90);
+    private static final Duration EXPIRY = Duration.ofMinutes(4);
     private static final int PARTITIONS = 8;
 
     private volatile Duration ahead = Duration.ZERO;
@@ -144,8 +157,9 @@ class WrongClockTest {
 
     /** An agreed time that is behind ZooKeeper's is what a paused machine wakes with. */
     @Test
-    void aBrokerComparesTheAgreedTimeWithZooKeepersWhenItsSessionHasEnded(@TempDir Path directory) throws Exception {
-        InstantSource late = () -> Instant.now().minusSeconds(120);
+    void aPausedBrokerNoticesItsOldDateAndItsFirstWritesAreKeptForTheirWholeTime(@TempDir Path directory)
+            throws Exception {
+        InstantSource late = () -> Instant.now().minusSeconds(280);
         try (var cluster = new LocalCluster(directory, 2);
                 var broker = cluster.startBroker("paused", null, late);
                 var metadata = new ClusterMetadata(cluster.metadataUri(), 30_000)) {
@@ -154,6 +168,11 @@ class WrongClockTest {
                         .allMatch(one -> one.logs().fitness().findings().isEmpty()));
             }
             assertThat(broker.clock().instant()).isBefore(Instant.now().minusSeconds(60));
+            PartitionRef ref = createTopic(broker, 1, Map.of());
+            Awaitility.await()
+                    .atMost(PATIENCE)
+                    .ignoreException(KeptlogException.class)
+                    .untilAsserted(() -> append(log(broker, ref), "with the old date"));
 
             metadata.children("/keptlog/brokers").forEach(id -> metadata.delete("/keptlog/brokers/" + id));
 
@@ -161,6 +180,63 @@ class WrongClockTest {
                     .fitness()
                     .has(Cause.CLOCK_UNCONFIRMED));
             assertThat(broker.clock().instant()).isCloseTo(Instant.now(), within(Duration.ofSeconds(30)));
+
+            try (var next = cluster.openBroker("next");
+                    var third = cluster.openBroker("third")) {
+                Await.until(
+                        "a right clock has the partition",
+                        PATIENCE,
+                        () -> owned(next) + owned(third) == 1
+                                && Stream.of(next, third)
+                                        .allMatch(one ->
+                                                one.logs().fitness().findings().isEmpty()));
+                Stream.of(next, third).forEach(one -> expire(one, ref, Duration.ZERO));
+                assertThat(log(next, ref).status().messages()).isPositive();
+                Awaitility.await().atMost(PATIENCE).untilAsserted(() -> {
+                    Stream.of(next, third).forEach(one -> expire(one, ref, EXPIRY.plusSeconds(1)));
+                    assertThat(log(next, ref).status().messages()).isZero();
+                });
+            }
+        }
+    }
+
+    /** One round of retention, so much later than now. */
+    private static void expire(BookKeeperStore broker, PartitionRef ref, Duration later) {
+        TopicOptions old = broker.catalog()
+                .state()
+                .findTopic(ref.streamId(), ref.topicId())
+                .options();
+        broker.catalog()
+                .change(state -> new TopicUpdated(
+                        ref.streamId(),
+                        ref.topicId(),
+                        "topic",
+                        new TopicOptions(
+                                old.compression(),
+                                TimeUnit.MICROSECONDS.convert(EXPIRY),
+                                old.maxTopicSizeBytes(),
+                                old.segmentSizeBytes(),
+                                old.durability(),
+                                old.consumerOffsetDurability(),
+                                old.messagesRequiredToSave(),
+                                old.sizeRequiredToSaveBytes(),
+                                false,
+                                old.explicit())));
+        WaitingJobs none = mock(WaitingJobs.class);
+        when(none.carry(any(), anyLong(), anyBoolean()))
+                .then(call -> new WaitingJobs.Cleared(call.getArgument(1), false, null));
+        try (var retention = new RetentionService(
+                broker.catalog(),
+                new OpenLogs(broker.logs()),
+                broker.offsets(),
+                broker.reports(),
+                ArchiveService.NONE,
+                none,
+                DiskSpace.AMPLE,
+                ServiceObserver.NONE,
+                InstantSource.offset(broker.clock(), later),
+                PATIENCE)) {
+            retention.round();
         }
     }
 
