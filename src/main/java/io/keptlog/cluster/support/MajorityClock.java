@@ -25,14 +25,14 @@ public final class MajorityClock implements InstantSource {
     /** A wrong clock must come this close, so that one at the limit does not move partitions back and forth. */
     private static final Duration RIGHT_AGAIN = Duration.ofSeconds(25);
 
-    /** So far, a broker without a majority follows a ZooKeeper that is ahead. Brokers accept each other's calls as far. */
+    /** Without an agreed time, a broker follows a ZooKeeper that is at most this far ahead. */
     private static final Duration FOLLOWED = Duration.ofMinutes(5);
 
     private final InstantSource own;
     private final LongSupplier nanos;
     private final Supplier<Optional<Reading>> askStore;
     private final Supplier<List<Reading>> askWitnessed;
-    private volatile @Nullable Agreement agreed;
+    private volatile Belief belief = Belief.NONE;
 
     /** The last answer of ZooKeeper's clock, while this one is in doubt. */
     private volatile @Nullable Reading store;
@@ -40,20 +40,35 @@ public final class MajorityClock implements InstantSource {
     /** The last time on which several brokers agreed. */
     private volatile @Nullable Reading witnessed;
 
-    /** The earliest clock of a dispute that no majority has settled. */
-    private @Nullable Reading earliest;
-
     /** The latest clock that was ahead while another broker shared the agreed time. It may be that of ZooKeeper's leader. */
     private @Nullable Reading outvoted;
 
-    /** @param toleranceMillis how far the machine's clock may be from it */
-    private record Agreement(Reading reading, long toleranceMillis) {
-        boolean foundWrong() {
-            return toleranceMillis == RIGHT_AGAIN.toMillis();
+    /**
+     * A majority leads from any state to {@link #RIGHT} or {@link #WRONG}. Clocks that differ without one lead to {@link #DISPUTED}, unless another broker
+     * backs the agreed time. A pause leads from RIGHT to {@link #UNCONFIRMED}, and from WRONG to DISPUTED.
+     */
+    private enum State {
+        /** No time is agreed. If the broker is alone, ZooKeeper's clock can make it RIGHT. */
+        UNCONFIRMED,
+        /** The same, but not while the machine is ahead of the earliest clock, whose broker may only be restarting. */
+        DISPUTED,
+        /** The machine has matched the agreed time. If the broker is alone, it may be set together with ZooKeeper. */
+        RIGHT,
+        /** The machine has missed the agreed time. ZooKeeper cannot clear it, because it may run on this machine. */
+        WRONG
+    }
+
+    /** @param time the agreed one, or the earliest clock of a dispute */
+    private record Belief(State state, Reading time) {
+        static final Belief NONE = new Belief(State.UNCONFIRMED, new Reading(Instant.EPOCH, 0));
+
+        boolean isAgreed() {
+            return state == State.RIGHT || state == State.WRONG;
         }
 
-        boolean accepts(Instant own, Instant majority) {
-            return Math.abs(own.toEpochMilli() - majority.toEpochMilli()) <= toleranceMillis;
+        boolean accepts(Instant machine, Instant majority) {
+            Duration tolerance = state == State.WRONG ? RIGHT_AGAIN : TOLERANCE;
+            return Math.abs(machine.toEpochMilli() - majority.toEpochMilli()) <= tolerance.toMillis();
         }
     }
 
@@ -74,20 +89,19 @@ public final class MajorityClock implements InstantSource {
         this.askWitnessed = askWitnessed;
     }
 
-    /**
-     * Without a majority, the last agreement stands. A single witness is this broker alone. It believes its machine if
-     * ZooKeeper's clock agrees, unless brokers found it wrong, or ahead of another in a dispute, and it has not been set
-     * since. That belief ends when another broker differs, unless it still matches the last time on which several agreed.
-     * ZooKeeper never outvotes a broker, because it may share its machine with the wrong one.
-     *
-     * @param voters how many were asked
-     */
+    /** @param voters how many were asked, including this broker */
     public synchronized void learn(List<Reading> answers, int voters) {
-        Agreement before = agreed;
-        boolean wasWrong = before != null && before.foundWrong();
-        boolean onItsOwn = voters == 1 && !wasWrong && !isAheadInDispute(nanos.getAsLong());
-        if (!onItsOwn) {
-            count(answers, voters, wasWrong);
+        long now = nanos.getAsLong();
+        boolean onItsOwn = voters == 1
+                && switch (belief.state) {
+                    case UNCONFIRMED, RIGHT -> true;
+                    case DISPUTED -> !isLater(own.instant(), belief.time.at(now));
+                    case WRONG -> false;
+                };
+        if (voters > 1 && !answers.isEmpty()) {
+            count(answers.stream().map(answer -> answer.at(now)).sorted().toList(), voters, now);
+        } else if (!onItsOwn && belief.isAgreed()) {
+            goBy(belief.time);
         }
         if (voters > 0 && (!isConfirmed() || (onItsOwn && error().isPresent()))) {
             askStore.get().ifPresent(reading -> consider(reading, onItsOwn));
@@ -103,16 +117,14 @@ public final class MajorityClock implements InstantSource {
      */
     public synchronized void checkForPause(Instant ofStore) {
         long now = nanos.getAsLong();
-        Agreement last = agreed;
         boolean knownWrong = outvoted != null && agree(ofStore, outvoted.at(now));
-        if (last == null || (isLater(ofStore, last.reading.at(now)) && !knownWrong)) {
+        if (!belief.isAgreed() || (isLater(ofStore, belief.time.at(now)) && !knownWrong)) {
             store = new Reading(ofStore, now);
-            agreed = null;
+            belief = switch (belief.state) {
+                case UNCONFIRMED, RIGHT -> Belief.NONE;
+                case DISPUTED, WRONG -> new Belief(State.DISPUTED, belief.time);
+            };
             witnessed = null;
-            if (last != null && last.foundWrong()) {
-                // ZooKeeper may be ahead together with this machine, and must not clear it.
-                earliest = last.reading;
-            }
         }
     }
 
@@ -121,83 +133,60 @@ public final class MajorityClock implements InstantSource {
         long now = nanos.getAsLong();
         var machine = new Reading(own.instant(), now);
         if (onItsOwn && agree(machine.time(), ofStore.at(now))) {
-            agreed = new Agreement(machine, TOLERANCE.toMillis());
-            earliest = null;
+            belief = new Belief(State.RIGHT, machine);
         }
     }
 
-    private void count(List<Reading> answers, int voters, boolean wasWrong) {
-        long now = nanos.getAsLong();
-        Agreement before = agreed;
-        List<Instant> times = answers.stream()
-                .map(answer -> answer.at(now))
-                .sorted(Comparator.naturalOrder())
-                .toList();
-        Reading majority = before == null ? null : before.reading;
-        if (voters > 1 && !times.isEmpty()) {
-            Instant median = times.get(times.size() / 2);
-            long agreeing = times.stream().filter(time -> agree(median, time)).count();
-            boolean shared = agreeing > voters / 2;
-            if (shared) {
-                majority = new Reading(median, now);
-                witnessed = majority;
-                earliest = null;
-            } else if (agreeing < times.size()) {
-                shared = majority != null && isMatchedByAnother(majority.at(now), times);
-                if (majority == null || !(shared || isWitnessed(majority, now))) {
-                    agreed = null;
-                    earliest = new Reading(times.getFirst(), now);
-                    return;
-                }
-                List<Instant> others =
-                        askWitnessed.get().stream().map(other -> other.at(now)).toList();
-                Instant latest = latestOf(majority.at(now), others);
-                shared |= others.stream().anyMatch(other -> agree(other, latest));
-                majority = new Reading(latest, now);
-                witnessed = majority;
-            }
-            if (shared && majority != null && (times.size() == voters || isLater(times.getLast(), majority.at(now)))) {
-                outvoted = new Reading(times.getLast(), now);
-            }
+    /** @param times sorted */
+    private void count(List<Instant> times, int voters, long now) {
+        Instant median = times.get(times.size() / 2);
+        long agreeing = times.stream().filter(time -> agree(median, time)).count();
+        boolean shared = agreeing > voters / 2;
+        if (shared) {
+            witnessed = goBy(new Reading(median, now));
+        } else if (agreeing < times.size()) {
+            shared = settleDispute(times, now);
+        } else if (belief.isAgreed()) {
+            goBy(belief.time);
         }
-
-        if (majority != null) {
-            var next = new Agreement(majority, (wasWrong ? RIGHT_AGAIN : TOLERANCE).toMillis());
-            boolean right = next.accepts(own.instant(), majority.at(nanos.getAsLong()));
-            agreed = new Agreement(majority, (right ? TOLERANCE : RIGHT_AGAIN).toMillis());
+        if (shared && (times.size() == voters || isLater(times.getLast(), belief.time.at(now)))) {
+            outvoted = new Reading(times.getLast(), now);
         }
     }
 
-    /** If this machine's clock is wrong, a time that matches is another broker's. */
-    private boolean isMatchedByAnother(Instant belief, List<Instant> times) {
-        return error().isPresent() && times.stream().anyMatch(time -> agree(time, belief));
-    }
-
-    /** If two brokers have carried an agreement forward to different times, the earlier one was paused. */
-    private static Instant latestOf(Instant mine, List<Instant> others) {
-        return others.stream()
+    /** Returns whether another broker shares the time that this one goes by afterwards. */
+    private boolean settleDispute(List<Instant> times, long now) {
+        Instant mine = belief.time.at(now);
+        // If this machine's clock is wrong, a time that matches is another broker's.
+        boolean matched = error().isPresent() && times.stream().anyMatch(time -> agree(time, mine));
+        if (!matched && witnessedTime().isEmpty()) {
+            belief = new Belief(State.DISPUTED, new Reading(times.getFirst(), now));
+            return false;
+        }
+        List<Instant> others =
+                askWitnessed.get().stream().map(other -> other.at(now)).toList();
+        // If two brokers have carried an agreement forward to different times, the earlier one was paused.
+        Instant latest = others.stream()
                 .filter(time -> isLater(time, mine))
                 .max(Comparator.naturalOrder())
                 .orElse(mine);
+        witnessed = goBy(new Reading(latest, now));
+        return matched || others.stream().anyMatch(other -> agree(other, latest));
+    }
+
+    private Reading goBy(Reading agreed) {
+        boolean right = belief.accepts(own.instant(), agreed.at(nanos.getAsLong()));
+        belief = new Belief(right ? State.RIGHT : State.WRONG, agreed);
+        return agreed;
     }
 
     /** The agreed time, if several brokers have agreed on it. */
     public Optional<Instant> witnessedTime() {
         long now = nanos.getAsLong();
-        return Optional.ofNullable(agreed)
-                .map(Agreement::reading)
-                .filter(belief -> isWitnessed(belief, now))
-                .map(belief -> belief.at(now));
-    }
-
-    /** The other broker may only be restarting, and this clock would expire its new messages meanwhile. */
-    private boolean isAheadInDispute(long now) {
-        return earliest != null && isLater(own.instant(), earliest.at(now));
-    }
-
-    private boolean isWitnessed(Reading belief, long now) {
-        Reading last = witnessed;
-        return last != null && agree(last.at(now), belief.at(now));
+        Belief last = belief;
+        Reading shared = witnessed;
+        return Optional.of(last.time.at(now))
+                .filter(time -> last.isAgreed() && shared != null && agree(shared.at(now), time));
     }
 
     private static boolean isLater(Instant one, Instant other) {
@@ -211,14 +200,14 @@ public final class MajorityClock implements InstantSource {
     @Override
     public Instant instant() {
         Instant machine = own.instant();
-        Agreement last = agreed;
-        if (last == null) {
+        Belief last = belief;
+        if (!last.isAgreed()) {
             // Either may be wrong, but only a date that is too early loses messages.
             return machine.plus(storeLead()
                     .filter(lead -> lead.isPositive() && lead.compareTo(FOLLOWED) <= 0)
                     .orElse(Duration.ZERO));
         }
-        Instant majority = last.reading.at(nanos.getAsLong());
+        Instant majority = last.time.at(nanos.getAsLong());
         return last.accepts(machine, majority) ? machine : majority;
     }
 
@@ -234,19 +223,19 @@ public final class MajorityClock implements InstantSource {
         return storeLead().filter(lead -> lead.compareTo(FOLLOWED) > 0).isPresent();
     }
 
-    /** False until a majority has agreed once. A broker that is alone and ZooKeeper count as one; see {@link #learn}. */
+    /** False until a majority has agreed once. A broker that is alone and ZooKeeper count as one; see {@link State}. */
     public boolean isConfirmed() {
-        return agreed != null;
+        return belief.isAgreed();
     }
 
     /** How far the machine's clock is ahead right now, or behind if negative; empty unless it is known to be wrong. */
     public Optional<Duration> error() {
-        Agreement last = agreed;
-        if (last == null) {
+        Belief last = belief;
+        if (!last.isAgreed()) {
             return Optional.empty();
         }
         Instant machine = own.instant();
-        Instant majority = last.reading.at(nanos.getAsLong());
+        Instant majority = last.time.at(nanos.getAsLong());
         return last.accepts(machine, majority) ? Optional.empty() : Optional.of(Duration.between(majority, machine));
     }
 }
