@@ -311,7 +311,8 @@ final class ClaimMachine {
         var unfinished = new ArrayList<Job>(offsets.length);
         for (long offset : offsets) {
             Job job = window.get(offset);
-            if (job == null || job.phase == Phase.MOVED) {
+            // A dead letter that its own worker has sent away stays one.
+            if (job == null || (job.phase == Phase.MOVED && claim.released().contains(offset))) {
                 continue;
             }
             unfinished.add(job);
@@ -328,6 +329,7 @@ final class ClaimMachine {
             }
         }
         if (!unfinished.isEmpty()) {
+            decisions.removeCopiesOf(unfinished);
             ends.end(
                     unfinished.size() == offsets.length ? named : OffsetRanges.of(unfinished.stream()),
                     JobEnds.Cause.DONE);

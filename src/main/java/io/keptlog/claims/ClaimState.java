@@ -185,7 +185,7 @@ final class ClaimState {
                 .toList();
     }
 
-    /** For its workers, a dead letter that was moved is finished. */
+    /** For a worker that has released it, a dead letter that was moved is finished. */
     boolean isFinished(long offset) {
         Job job = window.get(offset);
         return job == null ? offset < window.endOffset() : job.phase == Phase.MOVED;

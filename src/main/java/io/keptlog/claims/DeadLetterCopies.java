@@ -14,11 +14,13 @@ import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.domain.claims.ClaimCall.ListFinished.AskedQueue;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.FinishedOffsets;
 import io.keptlog.storage.Format;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -30,6 +32,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongPredicate;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -42,8 +45,8 @@ import org.slf4j.LoggerFactory;
  */
 final class DeadLetterCopies {
     private static final Logger LOG = LoggerFactory.getLogger(DeadLetterCopies.class);
-    /** Dead letter queues can have their own. Those that groups have had over time may even form a cycle. */
-    private static final int DEPTH_MAX = 3;
+    /** Dead letter queues can have their own. A question holds a call open in each one that it passes. */
+    private static final int DEPTH_MAX = 100;
 
     private static final long RETRY_AFTER_MILLIS = 5_000;
     private static final OffsetRanges ALL = OffsetRanges.range(0, Long.MAX_VALUE);
@@ -54,6 +57,13 @@ final class DeadLetterCopies {
 
     /** @param moves a queue may finish a copy before its move is on record, so a version holds only until the next one */
     private record Seen(long version, long moves) {}
+
+    /** How far a question has come. {@link ClaimCall.ListFinished} explains the components. */
+    private record Trail(int depth, List<AskedQueue> asked, boolean exact) {
+        static Trail begin(boolean exact) {
+            return new Trail(DEPTH_MAX, List.of(), exact);
+        }
+    }
 
     private final Map<DeadLetterCopy.Partition, Seen> seen = new ConcurrentHashMap<>();
     /** The places whose letters have been compared with the recovery reports since the group was loaded. */
@@ -92,7 +102,8 @@ final class DeadLetterCopies {
             throw KeptlogException.causedBy(
                     e,
                     ErrorCode.OFFSET_WRITE_TIMEOUT,
-                    "The jobs may be retried or skipped, and yet still be in their dead letter queue. " + e.reason());
+                    "The jobs may be acknowledged, retried or skipped, and yet still be in their dead letter queue. "
+                            + e.reason());
         }
         return step;
     }
@@ -155,11 +166,27 @@ final class DeadLetterCopies {
      * @param asking no further check begins after this
      */
     void check(Deadline asking, Deadline deadline) {
-        check(DEPTH_MAX, asking, deadline);
+        check(Trail.begin(false), asking, deadline);
     }
 
-    /** @param depth as for {@link ClaimCall.ListFinished} */
-    void check(int depth, Deadline asking, Deadline deadline) {
+    /** Asks the group's own dead letter queues, before it tells its source what it has finished. */
+    void passOn(ClaimCall.ListFinished call, Deadline deadline) {
+        var trail = new Trail(
+                call.depth() - 1,
+                Objects.requireNonNullElse(call.asked(), List.of()),
+                Boolean.TRUE.equals(call.exact()));
+        // Only a loaded group knows whether it has moved dead letters.
+        executor.run(Caller.READ_ONLY, deadline, machine -> {});
+        if (trail.exact) {
+            oldestCopies(JobCategory.MOVED, deadline)
+                    .forEach((place, oldest) -> follow(place, oldest, trail, deadline));
+        } else {
+            // The rest of the time is for the answer.
+            check(trail, Deadline.inNanos(deadline.remainingNanos() / 10 * 9), deadline);
+        }
+    }
+
+    private void check(Trail trail, Deadline asking, Deadline deadline) {
         if (!executor.status().hasCopies()) {
             return;
         }
@@ -169,7 +196,7 @@ final class DeadLetterCopies {
         places.forEach((place, oldest) -> {
             try {
                 if (!asking.passed()) {
-                    follow(place, oldest, depth, asking);
+                    follow(place, oldest, trail, asking);
                     loseWithoutMessage(place, oldest, asking, deadline);
                     takeBackRemoved(place, asking);
                 }
@@ -205,7 +232,7 @@ final class DeadLetterCopies {
             oldestCopies(JobCategory.MOVED, deadline).forEach((place, oldest) -> {
                 if (wanted.test(place)) {
                     seen.remove(place);
-                    follow(place, oldest, DEPTH_MAX, deadline);
+                    follow(place, oldest, Trail.begin(true), deadline);
                 }
             });
         } catch (KeptlogException e) {
@@ -216,9 +243,9 @@ final class DeadLetterCopies {
         }
     }
 
-    private void follow(DeadLetterCopy.Partition place, long oldest, int depth, Deadline deadline) {
+    private void follow(DeadLetterCopy.Partition place, long oldest, Trail trail, Deadline deadline) {
         switch (ownerOf(place)) {
-            case LetterOwner.Queue queue -> followQueue(place, queue, oldest, depth, deadline);
+            case LetterOwner.Queue queue -> followQueue(place, queue, oldest, trail, deadline);
             case LetterOwner.Deleted deleted -> followDeletion(place, deadline);
             case LetterOwner.Source source -> {
                 // So that no queue gets them by being named later.
@@ -258,11 +285,19 @@ final class DeadLetterCopies {
     }
 
     private void followQueue(
-            DeadLetterCopy.Partition place, LetterOwner.Queue queue, long oldest, int depth, Deadline deadline) {
+            DeadLetterCopy.Partition place, LetterOwner.Queue queue, long oldest, Trail trail, Deadline deadline) {
+        var next = new AskedQueue(place.topicId(), queue.groupId());
+        // The dead letter queues that groups have had over time can form a cycle.
+        if (trail.asked.contains(next)) {
+            return;
+        }
+        List<AskedQueue> asked =
+                Stream.concat(trail.asked.stream(), Stream.of(next)).toList();
         long movesBefore = moves.get();
         Seen last = seen.get(place);
         Long known = last != null && last.moves == movesBefore ? Long.valueOf(last.version) : null;
-        FinishedOffsets first = call(queue, new ClaimCall.ListFinished(0, known, depth), deadline);
+        FinishedOffsets first =
+                call(queue, new ClaimCall.ListFinished(0, known, trail.depth, asked, trail.exact), deadline);
         if (oldest < first.firstJobOffset()) {
             takeBack(place, OffsetRanges.range(0, first.firstJobOffset()), deadline);
         }
@@ -270,7 +305,9 @@ final class DeadLetterCopies {
             var finished = new OffsetRanges(page.bounds());
             boolean hasLost = Boolean.TRUE.equals(page.hasLost());
             forEachBatch(place, finished, deadline, letters -> settle(place, queue, letters, hasLost, deadline));
-            page = page.more() ? call(queue, new ClaimCall.ListFinished(finished.end(), null, 0), deadline) : null;
+            page = page.more()
+                    ? call(queue, new ClaimCall.ListFinished(finished.end(), null, 0, null, null), deadline)
+                    : null;
         }
         seen.put(place, new Seen(first.version(), movesBefore));
     }

@@ -134,9 +134,11 @@ final class JobDecisions {
     /** Call before moved dead letters are retried or ended here. */
     void removeCopiesOf(List<Job> jobs) {
         var copies = new LinkedHashMap<DeadLetterCopy, Long>();
-        jobs.stream()
-                .filter(job -> job.phase == Phase.MOVED)
-                .forEach(job -> copies.put(Objects.requireNonNull(job.copy), job.offset));
+        for (Job job : jobs) {
+            if (job.phase == Phase.MOVED) {
+                copies.put(Objects.requireNonNull(job.copy), job.offset);
+            }
+        }
         mustRemove(copies);
     }
 

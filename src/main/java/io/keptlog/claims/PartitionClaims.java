@@ -46,7 +46,7 @@ final class PartitionClaims {
         this.copies = new DeadLetterCopies(partition, executor, environment);
         this.deadLetters = new DeadLetterMover(partition, executor, polls, copies, environment);
         this.limiter = new JobLimiter(partition, executor, memory);
-        this.workers = new WorkerCalls(executor, fetcher, picker, polls, deadLetters);
+        this.workers = new WorkerCalls(executor, fetcher, picker, polls, deadLetters, copies);
         this.queue = new QueueCalls(executor, picker, polls, deadLetters);
         this.operators = new OperatorCalls(partition, executor, fetcher, polls, deadLetters, copies, limiter);
         this.redrives = new RedriveCalls(partition, executor, fetcher, polls, copies, deadLetters);

@@ -45,9 +45,7 @@ final class RedriveCalls {
 
     FinishedOffsets listFinished(ClaimCall.ListFinished call, Deadline deadline) {
         if (call.depth() > 0) {
-            // Only a loaded group knows whether it has moved dead letters of its own.
-            executor.run(Caller.READ_ONLY, deadline, machine -> {});
-            copies.check(call.depth() - 1, Deadline.inNanos(deadline.remainingNanos() / 2), deadline);
+            copies.passOn(call, deadline);
         }
         return executor.step(Caller.READ_ONLY, deadline, machine -> finished(machine, call))
                 .result();

@@ -19,15 +19,22 @@ final class WorkerCalls {
     private final JobPicker picker;
     private final LongPolls polls;
     private final DeadLetterMover deadLetters;
+    private final DeadLetterCopies copies;
     private final Withdrawals withdrawals;
 
     WorkerCalls(
-            StepExecutor executor, JobFetcher fetcher, JobPicker picker, LongPolls polls, DeadLetterMover deadLetters) {
+            StepExecutor executor,
+            JobFetcher fetcher,
+            JobPicker picker,
+            LongPolls polls,
+            DeadLetterMover deadLetters,
+            DeadLetterCopies copies) {
         this.executor = executor;
         this.fetcher = fetcher;
         this.picker = picker;
         this.polls = polls;
         this.deadLetters = deadLetters;
+        this.copies = copies;
         this.withdrawals = new Withdrawals(executor, polls);
     }
 
@@ -74,7 +81,7 @@ final class WorkerCalls {
     }
 
     private Step<Integer> settle(long token, Deadline deadline, Function<ClaimMachine, Integer> action) {
-        Step<Integer> step = executor.step(Caller.WORKER, deadline, machine -> {
+        Step<Integer> step = copies.stepAndRemove(Caller.WORKER, deadline, machine -> {
             fetcher.catchUp(machine, machine.keysNeededUpTo(token), deadline);
             return action.apply(machine);
         });

@@ -48,6 +48,22 @@ record Claim(Group group, String path, List<Job> jobs, List<Long> offsets) imple
         }
     }
 
+    /** A late one ends the job too, even as a dead letter, unless something else has ended it. */
+    @Override
+    public void acknowledged(Job job, boolean confirmed) {
+        if (!holds(job)) {
+            Job letter = job.copies.letter();
+            job.lettersMayBeTakenAway();
+            if (confirmed && job.delivery == this && job.appends() == 1 && job.isOwed() && !job.mayBeLost) {
+                if (letter != null) {
+                    letter.end(false);
+                }
+                job.finish(group.syncsAnswers());
+            }
+        }
+        Delivery.super.acknowledged(job, confirmed);
+    }
+
     @Override
     public void retryIn(int seconds) {
         release(Map.of("delay", seconds + "s"));

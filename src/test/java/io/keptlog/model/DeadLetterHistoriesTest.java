@@ -4,7 +4,9 @@ package io.keptlog.model;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.storage.file.SimulatedFiles;
+import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** Dead letters beside repairs, failed writes and queues that come later. */
@@ -264,6 +266,108 @@ class DeadLetterHistoriesTest extends WrittenHistory {
 
         assertThat(count(source, "lost")).isZero();
         assertThat(work(source)).containsExactly(job);
+    }
+
+    @Test
+    void aLateAcknowledgementEndsAJobWhoseNoticeStays() {
+        Topic failed = topic("t0");
+        Group source = plainSource(failed);
+        send(source.topic);
+        outlastLease(source).acknowledge();
+
+        assertThat(listed(source, "dead")).isEmpty();
+        assertThat(show(source).at("/balance/done").asLong()).isOne();
+        assertThat(failed.read()).hasSize(1);
+    }
+
+    @Test
+    void aLateAcknowledgementTakesTheLetterOutOfItsQueue() {
+        List<Group> chain = chain(2);
+        send(chain.getFirst().topic);
+        Delivery late = outlastLease(chain.getFirst());
+        model.server.restart();
+        late.acknowledge();
+
+        assertThat(work(chain.getLast())).isEmpty();
+        assertThat(listed(chain.getFirst(), "dead")).isEmpty();
+    }
+
+    @Test
+    void aLateAcknowledgementIsRefusedIfTheJobHasDiedInAnotherClaim() {
+        Group source = plainSource(topic("t0"));
+        Message job = send(source.topic);
+        Claim late = outlastLease(source);
+        decide(source, "retry");
+        failAll(source);
+
+        assertThat(model.api.http("POST", late.path() + "/ack", "").once(409).status())
+                .isEqualTo(409);
+        assertThat(listed(source, "dead")).containsExactly(job);
+    }
+
+    @Test
+    void anAcknowledgementLeavesTheLetterThatItsWorkerHasFailed() {
+        Group source = plainSource(topic("t0"));
+        Message job = send(source.topic);
+        Delivery claim = Workers.poll(source, 1);
+        claim.retryIn(0);
+        claim.acknowledge();
+
+        assertThat(listed(source, "dead")).containsExactly(job);
+    }
+
+    @Test
+    void aJobThatSucceedsTwentyDeadLetterQueuesFurtherOnIsFinishedEverywhere() {
+        List<Group> chain = chain(21);
+        send(chain.getFirst().topic);
+        chain.subList(0, 20).forEach(this::failAll);
+        assertThat(work(chain.getLast())).hasSize(1);
+
+        decide(chain.getFirst(), "retry");
+        assertThat(chain)
+                .allSatisfy(queue ->
+                        assertThat(show(queue).at("/balance/open").asLong()).isZero());
+    }
+
+    @Test
+    void aRetryIsRefusedWhileALaterQueueOfTheChainCannotAnswer() {
+        List<Group> chain = chain(3);
+        Group source = chain.getFirst();
+        Message job = send(source.topic);
+        chain.subList(0, 2).forEach(this::failAll);
+        assertThat(work(chain.getLast())).hasSize(1);
+
+        whileUnreadable(chain.getLast().topic.identify(job.payload), () -> assertThat(model.api
+                        .http("POST", source.path + "/jobs/retry", Map.of("state", "dead"))
+                        .once(503)
+                        .status())
+                .isEqualTo(503));
+        assertThat(listed(source, "dead")).isEmpty();
+    }
+
+    private void whileUnreadable(Message message, Runnable steps) {
+        var segment =
+                model.node().machine.segments(Space.directory(message.topic)).firstEntry();
+        int position = segment.getValue().indexOf(message.name);
+        model.node().machine.write(segment.getKey(), position, new byte[] {'!'});
+        steps.run();
+        model.node().machine.write(segment.getKey(), position, new byte[] {'<'});
+        model.server.restart();
+    }
+
+    /** Each queue has the next one for its dead letters. */
+    private List<Group> chain(int length) {
+        List<Group> chain =
+                IntStream.range(0, length).mapToObj(i -> queue("t" + (99 - i))).toList();
+        IntStream.range(1, length).forEach(i -> redrive(chain.get(i - 1), chain.get(i)));
+        return chain;
+    }
+
+    private Claim outlastLease(Group group) {
+        var claim = (Claim) Claim.take(group, "lease=1s");
+        idle("10s");
+        assertThat(listed(group, "dead")).hasSize(1);
+        return claim;
     }
 
     private Group plainSource(Topic failed, String... topicOptions) {

@@ -51,10 +51,14 @@ interface Delivery {
                 && !job.decided;
     }
 
+    default boolean holds(Job job) {
+        return job.delivery == this && group().topic.model.now() < job.leasedUntilMillis;
+    }
+
     /** An acknowledgement is certain only while nobody else can have had the job. */
     default void acknowledged(Job job, boolean confirmed) {
         job.mayEndAs(Balance.End.DONE);
-        if (confirmed && job.delivery == this && group().topic.model.now() < job.leasedUntilMillis) {
+        if (confirmed && holds(job)) {
             job.countsAsDone |= job.isOwed() && job.appends() == 1 && !job.mayBeLost;
             job.finish(group().syncsAnswers());
             job.acknowledged = true;

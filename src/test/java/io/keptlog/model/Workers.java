@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.model;
 
+import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -48,6 +49,19 @@ final class Workers {
             delivery.acknowledge();
         } else {
             delivery.fail(dice);
+        }
+    }
+
+    /** The job takes longer than its lease, which may be its last one. */
+    static void succeedLate(Model model, Dice dice) {
+        Group group = dice.pick(busyGroups(model));
+        Delivery claim = Claim.take(group, "lease=1s&max_messages=" + (1 + dice.below(3)));
+        if (claim != null) {
+            model.idle(Duration.ofMillis(1_000 + dice.below(1_500)));
+            if (dice.oneIn(2)) {
+                var unused = group.list("&state=dead");
+            }
+            claim.acknowledge();
         }
     }
 

@@ -158,8 +158,18 @@ public sealed interface ClaimCall<R> {
      *
      * @param knownVersion that of an earlier reply. If it still holds, the reply has no ranges
      * @param depth through how many further dead letter queues the question may be passed on
+     * @param asked the queues that it has reached on its way. A broker before 0.6.0 drops this and the next component
+     * @param exact whether the call fails if a further queue cannot answer. If not, its letters count as unfinished
      */
-    record ListFinished(long fromOffset, @Nullable Long knownVersion, int depth) implements ClaimCall<FinishedOffsets> {
+    record ListFinished(
+            long fromOffset,
+            @Nullable Long knownVersion,
+            int depth,
+            @Nullable List<AskedQueue> asked,
+            @Nullable Boolean exact)
+            implements ClaimCall<FinishedOffsets> {
+        public record AskedQueue(int topicId, int groupId) {}
+
         @Override
         public Class<FinishedOffsets> replyType() {
             return FinishedOffsets.class;
