@@ -39,7 +39,7 @@ import org.springframework.web.util.UriUtils;
  */
 public record SignatureV4(
         String keyId, String date, String region, String service, List<String> signedHeaders, String signature) {
-    private static final String ALGORITHM = "AWS4-HMAC-SHA256";
+    public static final String ALGORITHM = "AWS4-HMAC-SHA256";
     private static final String TERMINATOR = "aws4_request";
     private static final Duration CLOCKS_APART_MAX = Duration.ofMinutes(15);
 

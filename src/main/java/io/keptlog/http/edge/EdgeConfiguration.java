@@ -216,8 +216,9 @@ public class EdgeConfiguration implements WebMvcConfigurer {
                 .toList());
         var routers = new ArrayList<Router>();
         routers.add(new FastRouter(routes, origins, authenticator, interceptor));
-        beans.getBeanProvider(SignedRoute.class).forEach(route -> routers.add(new SignedRequestRouter(route)));
+        // An inbox takes any request, also one that is signed for AWS.
         beans.getBeanProvider(SecretRoute.class).forEach(route -> routers.add(new SecretUrlRouter(route)));
+        beans.getBeanProvider(SignedRoute.class).forEach(route -> routers.add(new SignedRequestRouter(route)));
         return new EdgeFilter(routers, admission, errors, times);
     }
 

@@ -21,6 +21,7 @@ record SqsCall(
         String bodySha256Hex,
         HttpServletRequest request,
         HttpServletResponse response) {
+    private static final CharMatcher SLASH = CharMatcher.is('/');
 
     /** With the origin by which the client has reached the server. */
     String queueUrl(String name) {
@@ -36,10 +37,9 @@ record SqsCall(
         if (action == Action.CREATE_QUEUE || action == Action.GET_QUEUE_URL) {
             return parameters.requiredText("QueueName");
         }
-        boolean inPath =
-                parameters.text("QueueUrl") == null && request.getRequestURI().length() > 1;
-        String url = CharMatcher.is('/')
-                .trimTrailingFrom(inPath ? request.getRequestURI() : parameters.requiredText("QueueUrl"));
+        String path = SLASH.trimTrailingFrom(request.getRequestURI());
+        boolean inPath = parameters.text("QueueUrl") == null && path.lastIndexOf('/') > 0;
+        String url = inPath ? path : SLASH.trimTrailingFrom(parameters.requiredText("QueueUrl"));
         int slash = url.lastIndexOf('/');
         if (slash >= 0) {
             String accountId = url.substring(url.lastIndexOf('/', slash - 1) + 1, slash);

@@ -127,7 +127,10 @@ final class SqsReplies {
         }
 
         void failed(String id, KeptlogException failure) {
-            SqsError error = errorOf(null, failure);
+            // As at AWS, a stale handle has another code in a batch than in a single call. Clients rely on both.
+            SqsError error = failure.code() == ErrorCode.CLAIM_EXPIRED
+                    ? SqsError.RECEIPT_HANDLE_IS_INVALID
+                    : errorOf(null, failure);
             failed.add(Map.of(
                     "Id",
                     id,

@@ -7,6 +7,7 @@ import io.keptlog.access.SignatureCheck.Signer;
 import io.keptlog.access.SignatureV4;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.AccessKeyEntry;
+import io.keptlog.http.ServerUrl;
 import io.keptlog.http.edge.Admission;
 import io.keptlog.http.edge.FastRoute;
 import io.keptlog.http.edge.HttpSettings;
@@ -38,7 +39,9 @@ import tools.jackson.databind.JsonNode;
 /** Handles a request of the SQS protocol: finds its key, reads its body, checks its signature, and calls its action. */
 @Component
 class SqsRoute implements SignedRoute {
-    private static final Pattern QUEUE_PATH = Pattern.compile("/[0-9]{12}/[^/]+/?");
+    /** That of an account or of a queue. */
+    private static final Pattern ACCOUNT_PATH = Pattern.compile("/[0-9]{12}(/[^/]+)?/?");
+
     private static final Pattern QUERY_WITH_ACTION = Pattern.compile("(^|&)Action=");
 
     /** JSON may escape each byte of a message with six, and the rest of the request needs some room too. */
@@ -71,8 +74,8 @@ class SqsRoute implements SignedRoute {
 
     @Override
     public @Nullable String name(HttpServletRequest request) {
-        String path = request.getRequestURI();
-        if (!(path.equals("/") || isQueuePath(path)) || !(isJsonProtocol(request) || isQueryProtocol(request))) {
+        if (!(isEndpoint(request.getRequestURI()) || isSigned(request))
+                || !(isJsonProtocol(request) || isQueryProtocol(request))) {
             return null;
         }
         // Each name costs several meters, so only the actions on messages have their own.
@@ -83,10 +86,16 @@ class SqsRoute implements SignedRoute {
     }
 
     /** Every request comes by here, so a look at one character spares most of them the pattern. */
-    private static boolean isQueuePath(String path) {
-        return path.length() > 1
-                && Character.isDigit(path.charAt(1))
-                && QUEUE_PATH.matcher(path).matches();
+    private static boolean isEndpoint(String path) {
+        return path.equals("/")
+                || (path.length() > 1
+                        && Character.isDigit(path.charAt(1))
+                        && ACCOUNT_PATH.matcher(path).matches());
+    }
+
+    private static boolean isSigned(HttpServletRequest request) {
+        String authorization = request.getHeader(HttpHeaders.AUTHORIZATION);
+        return authorization != null && authorization.startsWith(SignatureV4.ALGORITHM);
     }
 
     private static boolean isJsonProtocol(HttpServletRequest request) {
@@ -109,6 +118,11 @@ class SqsRoute implements SignedRoute {
     public void serve(HttpServletRequest request, HttpServletResponse response, Admission admission)
             throws IOException {
         ReplyHeader.SQS_REQUEST_ID.set(response, RequestId.ensure(response));
+        if (!isEndpoint(request.getRequestURI())) {
+            throw new SqsException(
+                    SqsError.INVALID_ADDRESS,
+                    "SQS is not served at this path. Set the client's endpoint to " + ServerUrl.of(request) + ".");
+        }
         if (!isJsonProtocol(request)) {
             serveQueryProtocol(request, admission);
             return;

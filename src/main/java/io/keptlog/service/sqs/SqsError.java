@@ -28,6 +28,7 @@ public enum SqsError {
     INVALID_ATTRIBUTE_VALUE,
     RECEIPT_HANDLE_IS_INVALID,
     RESOURCE_NOT_FOUND_EXCEPTION(ErrorCode.NOT_FOUND),
+    INVALID_ADDRESS(ErrorCode.NOT_FOUND),
 
     // The server's own errors get these names, which SDKs retry.
     REQUEST_TIMEOUT(ErrorCode.REQUEST_TIMEOUT),
