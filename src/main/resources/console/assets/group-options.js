@@ -11,7 +11,8 @@ const OPTIONS = {
   backoff: {label: 'First back-off', hint: 'The pause before the first retry. It doubles with each one.'},
   backoff_max: {label: 'Longest back-off'},
   max_deliveries: {label: 'Deliveries', hint: 'After so many, a message is a dead letter.'},
-  dead_letter_topic: {label: 'Dead letter topic', hint: 'A topic in the same stream.'},
+  dead_letter_queue: {label: 'Dead letter queue', hint: 'Another queue in the same stream. It also sets the dead letter topic.'},
+  dead_letter_topic: {label: 'Dead letter topic', hint: 'A topic in the same stream, which gets a copy of each dead letter.'},
   on_dead_letter: {label: 'Without that topic', hint: 'Whether a dead letter blocks what must follow it, or is skipped.', choices: ['block', 'skip']},
   delay: {label: 'Delay', hint: 'A message can be claimed this long after it was stored.'},
   pause_after: {label: 'Pause after', hint: 'So many dead letters in a row pause the group; 0 means never.'},
@@ -20,10 +21,17 @@ const OPTIONS = {
   fair: {label: 'Fair', hint: 'Whether keys take turns, so that one with a backlog does not delay the others.', choices: ['false', 'true']},
 };
 
-/** @param at the group's path */
-export function optionsCard({options}, at, mayEdit, again) {
+const offered = (options) => Object.entries(OPTIONS).filter(([key]) => key in options);
+
+/**
+ * @param queue the reply about the group's queue, if it is one
+ * @param at the group's path
+ */
+export function optionsCard(group, queue, at, mayEdit, again) {
+  const target = queue?.dead_letter_queue ?? '';
+  const options = queue ? {...group.options, dead_letter_queue: {value: target, explicit: target !== ''}} : group.options;
   const shown = ([key, {label}]) => [label, [options[key].value || 'none', !options[key].explicit && h('span', {class: 'quiet'}, ' (default)')]];
-  return card('Options', mayEdit && h('div', {class: 'actions'}, button('Edit', () => edit(options, at, again))), facts(Object.entries(OPTIONS).map(shown)));
+  return card('Options', mayEdit && h('div', {class: 'actions'}, button('Edit', () => edit(options, at, again))), facts(offered(options).map(shown)));
 }
 
 /** Sends only what was changed, so that the other options keep their defaults and other people's changes. */
@@ -32,7 +40,7 @@ function edit(options, at, again) {
     field(label, choices ? select(key, choices.map((choice) => [choice, choice]), options[key].value) : input(key, {value: options[key].value}), hint);
   dialog('Edit the options', (close) =>
     form(
-      [h('p', {class: 'hint'}, 'An empty field returns to its default.'), Object.entries(OPTIONS).map(control)],
+      [h('p', {class: 'hint'}, 'An empty field returns to its default.'), offered(options).map(control)],
       'Save',
       async (values) => {
         const changed = Object.entries(values).filter(([key, text]) => text !== options[key].value);

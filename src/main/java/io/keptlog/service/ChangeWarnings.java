@@ -9,6 +9,7 @@ import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.QueueEntry;
 import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -16,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,6 +44,8 @@ public final class ChangeWarnings {
         KEYS_MOVED,
         QUEUE_NOT_PERSISTED,
         NO_DEAD_LETTER_QUEUE,
+        DEAD_LETTER_QUEUE_NOT_NAMED,
+        QUEUES_SHARE_TOPIC,
         SENDERS_STOPPED
     }
 
@@ -124,11 +128,14 @@ public final class ChangeWarnings {
      * @param group after the change
      * @param named the keys of the options that the change sets or resets, which include {@code queue} for a new queue
      */
-    public static List<Notice> ofGroup(TopicEntry topic, GroupEntry group, Set<String> named) {
+    public static List<Notice> ofGroup(
+            TopicEntry topic, GroupEntry group, @Nullable TopicEntry deadLetterTopic, Set<String> named) {
+        QueueEntry queue = group.options().queue();
+        if (queue == null) {
+            return List.of();
+        }
         var found = new ArrayList<Notice>();
-        if (named.contains("queue")
-                && group.options().queue() != null
-                && topic.options().durability() != Durability.PERSISTED) {
+        if (named.contains("queue") && topic.options().durability() != Durability.PERSISTED) {
             found.add(new Notice(
                     Code.QUEUE_NOT_PERSISTED,
                     "The queue's topic is 'replicated', so a send may be answered before it is on stable storage."
@@ -136,7 +143,6 @@ public final class ChangeWarnings {
         }
         GroupOptions options = group.options();
         if (!Collections.disjoint(named, OF_DEAD_LETTERS)
-                && options.queue() != null
                 && options.maxDeliveries() != GroupOptions.UNLIMITED_DELIVERIES
                 && options.deadLetterTopic() == null) {
             found.add(new Notice(
@@ -144,6 +150,29 @@ public final class ChangeWarnings {
                     "The queue has max_deliveries but no dead letter queue, so it reports no RedrivePolicy, and Celery"
                             + " deletes a task when it fails. Give it a dead letter queue."));
         }
+        List<String> targets = deadLetterTopic == null ? List.of() : queuesOf(deadLetterTopic);
+        if ((named.contains("queue") || named.contains("dead_letter_topic"))
+                && !targets.isEmpty()
+                && targets.stream().noneMatch(queue::redrivesTo)) {
+            found.add(
+                    new Notice(
+                            Code.DEAD_LETTER_QUEUE_NOT_NAMED,
+                            "The queue on the 'dead_letter_topic' gets only copies: deleting one does not end its job, and"
+                                    + " send-back is refused. To make it the dead letter queue, set 'dead_letter_queue' instead."));
+        }
+        if (named.contains("queue") && queuesOf(topic).size() > 1) {
+            found.add(new Notice(
+                    Code.QUEUES_SHARE_TOPIC,
+                    "The topic has another queue, and each of its queues also gets what is sent to the others. For separate"
+                            + " messages, give each queue its own topic."));
+        }
         return found;
+    }
+
+    private static List<String> queuesOf(TopicEntry topic) {
+        return topic.groups().values().stream()
+                .flatMap(group -> Stream.ofNullable(group.options().queue()))
+                .map(QueueEntry::name)
+                .toList();
     }
 }

@@ -58,7 +58,7 @@ export async function groupPage({params, query, signal}) {
     update(sum, balance(group));
     update(keys, group.blocking_keys.length > 0 && card('Keys that hold others back', table('Keys that hold others back', [...place(frame), ['Jobs waiting', (k) => format.count(k.waiting), {number: true}]], group.blocking_keys)));
     update(partitions, card('Partitions', table('Partitions', [['Partition', (p) => String(p.partition_id)], ['Stored offset', (p) => String(p.stored_offset ?? '–'), {number: true}], ...FIGURES], group.partitions)));
-    update(options, optionsCard(group, at, manages, refresh));
+    update(options, optionsCard(group, queueReply, at, manages, refreshWithQueue));
     await Promise.all([board.refresh(group), letterCard?.refresh(group)]);
   }
 
@@ -76,6 +76,11 @@ export async function groupPage({params, query, signal}) {
     } catch (e) {
       update(queue, errorBox({message: `Could not read the queue. ${e.message}`, code: e.code}));
     }
+  }
+
+  function refreshWithQueue() {
+    shownQueue = null;
+    return refresh();
   }
 
   async function refresh() {

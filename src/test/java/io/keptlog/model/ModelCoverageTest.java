@@ -81,7 +81,10 @@ class ModelCoverageTest {
                 .flatMap(List::stream)
                 .map(Options.Option::key);
 
-        requireCovered(offered, Stream.concat(tried, Stream.of(Queues.FIFO, Queues.REDRIVE, Queues.ALLOW)), OPTIONS);
+        requireCovered(
+                offered,
+                Stream.concat(tried, Stream.of(Queues.FIFO, Queues.REDRIVE, Queues.ALLOW, Group.DEAD_LETTER_QUEUE)),
+                OPTIONS);
     }
 
     private static void requireCovered(Stream<String> offered, Stream<String> modelled, Map<String, String> excuses) {

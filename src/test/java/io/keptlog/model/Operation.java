@@ -59,6 +59,7 @@ enum Operation {
     UPDATE_QUEUE(2, 2, Queues::update, "SetQueueAttributes", "TagQueue", "UntagQueue"),
     DELETE_QUEUE(6, 1, Queues::delete, "DeleteQueue", "deleteQueue"),
     CREATE_QUEUE_WITH_OPTIONS(6, 1, Queues::createWithOptions, "createQueue"),
+    NAME_DEAD_LETTER_QUEUE(4, 1, Queues::nameDeadLetterQueue),
     DENY_DEAD_LETTERS(8, 1, Queues::denyDeadLetters),
 
     ACT_AS_A_USER(5, 2, Users::actAndLeave, "createUser"),
@@ -73,6 +74,7 @@ enum Operation {
     // From here on, an operation needs the simulated machine.
     SEND_CHAIN(4, 2, Sends::chain),
     RACE(2, 3, Disturbances::race),
+    SUCCEED_LATE(3, 2, Workers::succeedLate),
     PRESS_LIMITS(2, 1, GroupLimits::press),
     WORK_BEHIND_A_BUSY_KEY(4, 1, GroupLimits::workBehindABusyKey),
     FAIL_BESIDE_A_BUSY_KEY(5, 1, GroupLimits::failBesideABusyKey),

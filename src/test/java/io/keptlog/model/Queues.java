@@ -57,6 +57,18 @@ final class Queues {
         created(model, name, Map.of(), options);
     }
 
+    /** Gives a queue its dead letter queue as an option of its group, or takes it away. */
+    static void nameDeadLetterQueue(Model model, Dice dice) {
+        Group source = dice.pick(model.queues());
+        Optional<Group> target =
+                deadLetterQueue(model, dice, source.topic.name, source.isFifo()).filter(any -> !dice.oneIn(4));
+        var options = new TreeMap<String, @Nullable String>();
+        options.put(Group.DEAD_LETTER_QUEUE, target.map(Group::queue).orElse(null));
+        model.api.http("PUT", source.path, Map.of("options", options)).insist();
+        options.put("dead_letter_topic", target.map(queue -> queue.topic.name).orElse(null));
+        source.change(options);
+    }
+
     /** The refused change must leave the group's jobs as they are, and so must the policy those of its present sources. */
     static void denyDeadLetters(Model model, Dice dice) {
         Group source = dice.pick(model.groups());

@@ -45,7 +45,7 @@ public final class GroupCommand {
     private static final String GROUPS = "/consumer-groups";
     private static final String OPTIONS =
             "order (key, partition or none), start, lease, backoff, backoff_max, max_deliveries,"
-                    + " dead_letter_topic, on_dead_letter (block or skip), delay, paused, pause_after,"
+                    + " dead_letter_topic, dead_letter_queue, on_dead_letter (block or skip), delay, paused, pause_after,"
                     + " rate_limit (such as 10/s), max_in_flight, fair, keep_scheduled or queue. Durations need a unit.";
 
     @Command(

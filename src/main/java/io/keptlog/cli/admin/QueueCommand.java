@@ -49,7 +49,7 @@ public final class QueueCommand {
             @Option(
                             names = {"-c", "--option"},
                             paramLabel = "KEY=VALUE",
-                            description = "dead_letter_queue, or an option of a group.")
+                            description = "An option of a group, such as dead_letter_queue.")
                     @Nullable
                     Map<String, String> options)
             throws IOException, InterruptedException {

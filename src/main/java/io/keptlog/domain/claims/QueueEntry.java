@@ -76,9 +76,9 @@ public record QueueEntry(
                 || attributes.getOrDefault(REDRIVE_POLICY, "").contains(":" + queueName + '"');
     }
 
-    /** The entry that names no dead letter queue. */
-    public QueueEntry withoutDeadLetterQueue() {
-        return withAttribute(DEAD_LETTER_QUEUE, "").withAttribute(REDRIVE_POLICY, "");
+    /** @param queueName empty to name none */
+    public QueueEntry withDeadLetterQueue(String queueName) {
+        return withAttribute(DEAD_LETTER_QUEUE, queueName).withAttribute(REDRIVE_POLICY, "");
     }
 
     /** @param value empty to remove the attribute */

@@ -69,7 +69,7 @@ public class GroupController {
     private static final Extras.Known NO_PARAMETERS = new Extras.Known(Set.of(), List.of());
     private static final String OPTIONS =
             "order (key, partition or none), start (first, now or a time), lease, backoff, backoff_max, max_deliveries,"
-                    + " dead_letter_topic, on_dead_letter (block or skip), delay, paused, pause_after,"
+                    + " dead_letter_topic, dead_letter_queue, on_dead_letter (block or skip), delay, paused, pause_after,"
                     + " rate_limit (such as 10/s), max_in_flight, fair, keep_scheduled, queue. Durations need a unit.";
 
     private final GroupService groups;
@@ -154,7 +154,7 @@ public class GroupController {
     }
 
     private static void warnOfOptions(GroupView group, Set<String> named, HttpServletResponse response) {
-        Warning.addEach(response, ChangeWarnings.ofGroup(group.topic(), group.entry(), named));
+        Warning.addEach(response, ChangeWarnings.ofGroup(group.topic(), group.entry(), group.deadLetterTopic(), named));
     }
 
     static void warn(ScheduledEvents.Count dropped, HttpServletResponse response) {

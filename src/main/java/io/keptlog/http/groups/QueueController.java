@@ -167,7 +167,7 @@ public class QueueController {
                             description =
                                     "The name or the id of an existing topic. Default: a new topic with the queue's name.")
                     String topic,
-            @Nullable @Schema(description = "The options of a group, and dead_letter_queue, which names another queue.")
+            @Nullable @Schema(description = "The options of a group, except queue.")
                     Map<String, @Nullable OptionText> options) {}
 
     public record QueueList(

@@ -36,6 +36,11 @@ public enum Warning {
     NO_DEAD_LETTER_QUEUE(
             "A queue has `max_deliveries` but no dead letter queue. It reports no `RedrivePolicy` then, so Celery deletes a task"
                     + " when it fails."),
+    DEAD_LETTER_QUEUE_NOT_NAMED(
+            "The `dead_letter_topic` of a queue has a queue that is not its `dead_letter_queue`. That one gets only notices, so"
+                    + " deleting a message there does not end its job."),
+    QUEUES_SHARE_TOPIC(
+            "A queue was put on a topic that has another one. Each of them also gets what is sent to the other."),
 
     // Sending
     CONTENT_DIFFERS(

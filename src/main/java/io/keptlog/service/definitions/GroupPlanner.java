@@ -263,9 +263,8 @@ public final class GroupPlanner {
     private GroupEntry withAttributes(Entry entry, Account account, Map<String, String> present, GroupEntry group) {
         QueueEntry queue = group.options().queue();
         if (queue == null) {
-            if (entry.has(Shape.ATTRIBUTES) || entry.has(Shape.TAGS) || entry.has(TARGET_QUEUE)) {
-                throw entry.invalid("Only a queue has attributes, tags or a " + TARGET_QUEUE
-                        + ". Another group can have a " + TARGET_TOPIC + ".");
+            if (entry.has(Shape.ATTRIBUTES) || entry.has(Shape.TAGS)) {
+                throw entry.invalid("Only a queue has attributes or tags.");
             }
             return group;
         }
@@ -372,31 +371,21 @@ public final class GroupPlanner {
         requireManager(one, false, draft);
         TopicEntry topic = draft.latest(one.topic);
         GroupEntry group = Objects.requireNonNull(one.in(topic));
-        QueueEntry queue = group.options().queue();
         Entry target = one.entry.get(one.entry.has(TARGET_QUEUE) ? TARGET_QUEUE : TARGET_TOPIC);
-        String id = targetId(target, state, topic.streamId(), queue != null && queue.fifo());
-        GroupEntry named = queue == null
-                ? group
-                : group.with(group.options()
-                        .withQueue(QueueLifecycle.namingDeadLetterQueue(one.options)
-                                .apply(queue)));
-        draft.put(topic.with(target.located(
-                () -> groups.withOptions(state, topic, named, Map.of(TARGET_TOPIC, id), Set.of(), draft.userId()))));
+        Map<String, String> option = Map.of(target.name(), targetOf(target, state, topic.streamId(), draft.userId()));
+        draft.put(topic.with(
+                target.located(() -> groups.withOptions(state, topic, group, option, Set.of(), draft.userId()))));
     }
 
-    /** A file always means a name, also one that consists of digits. */
-    private static String targetId(Entry target, CatalogState state, int streamId, boolean fifo) {
+    /** A file always means a name, also one that consists of digits, so a topic is passed on by its id. */
+    private static String targetOf(Entry target, CatalogState state, int streamId, int userId) {
         StreamEntry stream = Objects.requireNonNull(state.streams().get(streamId));
         String name = Objects.requireNonNull(target.text());
-        if (name.isEmpty()) {
-            return "";
+        if (target.name().equals(TARGET_QUEUE) || name.isEmpty() || name.equals("none")) {
+            return name;
         }
-        if (target.name().equals(TARGET_TOPIC)) {
-            return name.equals("none")
-                    ? name
-                    : Integer.toString(Draft.requireTopic(stream, target, name).id());
-        }
-        return target.located(() -> QueueLifecycle.deadLetterTopicId(Queue.find(state, streamId, name), name, fifo));
+        target.check(() -> GroupService.requireMaySendDeadLetters(state, stream, name, userId));
+        return Integer.toString(Draft.requireTopic(stream, target, name).id());
     }
 
     private static void report(Declared one, CatalogState before, CatalogState after, Draft draft) {
@@ -418,7 +407,9 @@ public final class GroupPlanner {
         }
         if (draft.report(one.resource, old == null, Draft.differences(present, wanted))) {
             draft.warnOfChange(one.resource, ChangeWarnings.ofName(old == null ? one.name : null));
-            draft.warnOfChange(one.resource, ChangeWarnings.ofGroup(one.topic, group, changed));
+            GroupView view = GroupView.of(after, draft.latest(one.topic), group);
+            draft.warnOfChange(
+                    one.resource, ChangeWarnings.ofGroup(view.topic(), group, view.deadLetterTopic(), changed));
         }
     }
 

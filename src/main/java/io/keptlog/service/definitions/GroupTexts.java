@@ -12,7 +12,6 @@ import io.keptlog.service.groups.Queue;
 import io.keptlog.service.sqs.QueueAdmin;
 import io.keptlog.service.sqs.QueueArn;
 import io.keptlog.service.sqs.QueueAttribute;
-import io.keptlog.service.sqs.QueueLifecycle;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -24,7 +23,7 @@ import java.util.TreeMap;
 /** The settings of a group, as a file has them. Exports are made of these texts, and files are compared with them. */
 final class GroupTexts {
     static final String TARGET_TOPIC = GroupOption.DEAD_LETTER_TOPIC.key();
-    static final String TARGET_QUEUE = QueueLifecycle.DEAD_LETTER_QUEUE;
+    static final String TARGET_QUEUE = GroupOption.DEAD_LETTER_QUEUE.key();
 
     private GroupTexts() {}
 

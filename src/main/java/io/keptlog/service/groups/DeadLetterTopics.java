@@ -38,15 +38,44 @@ final class DeadLetterTopics {
         if (target == null && name.equals("none")) {
             return null;
         }
-        UserEntry user = state.users().get(userId);
-        if (user == null || !maySend(user, stream.id(), target == null ? CatalogService.ABSENT : target.id())) {
-            throw new KeptlogException(
-                    ErrorCode.UNAUTHORIZED, "You need the permission send_messages on the dead letter topic.", KEY);
-        }
+        UserEntry user = requireSender(state, stream.id(), target, userId);
         if (target == null) {
             throw invalid(
                     "The stream has no topic '" + name + "'. Create the dead letter topic first, in the same stream.");
         }
+        return connect(state, source, target, name, user);
+    }
+
+    /** The topic of the queue that a user names for a queue of {@code source}. */
+    static DeadLetterTopic chooseQueue(CatalogState state, TopicEntry source, boolean fifo, String name, int userId) {
+        Queue target = Queue.find(state, source.streamId(), name);
+        UserEntry user = requireSender(state, source.streamId(), target == null ? null : target.topic(), userId);
+        if (target == null) {
+            throw invalidQueue("The dead letter queue " + (QueueEntry.isValidName(name) ? "'" + name + "' " : "")
+                    + "does not exist. Create it first, in the same stream.");
+        }
+        if (target.entry().fifo() != fifo) {
+            throw invalidQueue("The dead letter queue must be a " + (fifo ? "FIFO" : "standard") + " queue too.");
+        }
+        return connect(state, source, target.topic(), name, user);
+    }
+
+    static KeptlogException invalidQueue(String reason) {
+        return new KeptlogException(ErrorCode.INVALID_OPTION_VALUE, reason, GroupOption.DEAD_LETTER_QUEUE.key());
+    }
+
+    /** Call before any other check, so that a user without the permission does not learn whether the target exists. */
+    static UserEntry requireSender(CatalogState state, int streamId, @Nullable TopicEntry target, int userId) {
+        UserEntry user = state.users().get(userId);
+        if (user == null || !maySend(user, streamId, target == null ? CatalogService.ABSENT : target.id())) {
+            throw new KeptlogException(
+                    ErrorCode.UNAUTHORIZED, "You need the permission send_messages on the dead letter topic.", KEY);
+        }
+        return user;
+    }
+
+    private static DeadLetterTopic connect(
+            CatalogState state, TopicEntry source, TopicEntry target, String name, UserEntry user) {
         if (leadsTo(state, target, source)) {
             throw invalid("The dead letters would go round in a cycle: '" + name
                     + "' is the group's own topic, or its groups send theirs on to it.");

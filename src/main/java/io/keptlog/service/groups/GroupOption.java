@@ -48,6 +48,11 @@ public enum GroupOption {
     /** A topic of the same stream that gets the dead letters. */
     DEAD_LETTER_TOPIC,
     /**
+     * For a queue: another queue of the same stream and kind, which gets the dead letters and owns them. It sets {@code dead_letter_topic}, so give only one of
+     * the two. The queue's reply shows it, and the group's does not.
+     */
+    DEAD_LETTER_QUEUE,
+    /**
      * What happens to a dead letter if there is no such topic. {@code block} keeps it until somebody retries or skips it. {@code skip}
      * counts it, logs it and goes on.
      */
@@ -126,6 +131,7 @@ public enum GroupOption {
                 Integer.toString(
                         options.maxDeliveries() == GroupOptions.UNLIMITED_DELIVERIES ? 0 : options.maxDeliveries());
             case DEAD_LETTER_TOPIC -> deadLetterTopic;
+            case DEAD_LETTER_QUEUE -> "";
             case ON_DEAD_LETTER -> word(options.onDeadLetter());
             case DELAY -> duration(options.delayMillis());
             case PAUSED -> Boolean.toString(options.paused());

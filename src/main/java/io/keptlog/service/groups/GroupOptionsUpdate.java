@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.groups;
 
+import com.google.common.base.Strings;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Flags;
 import io.keptlog.domain.KeptlogException;
@@ -37,6 +38,8 @@ final class GroupOptionsUpdate {
     private final int userId;
     private final Instant now;
     private final boolean fairQueues;
+    /** Empty if the request takes it away, and null if it says nothing about it. */
+    private final @Nullable String deadLetterQueue;
 
     /**
      * @param resetKeys options that return to their default
@@ -58,6 +61,25 @@ final class GroupOptionsUpdate {
         if (texts.remove(GroupOption.QUEUE, "")) {
             reset.add(GroupOption.QUEUE);
         }
+        this.deadLetterQueue = takeDeadLetterQueue();
+    }
+
+    /** A dead letter queue is stored as its topic, and as a name in the source's {@link QueueEntry}. */
+    private @Nullable String takeDeadLetterQueue() {
+        if (reset.remove(GroupOption.DEAD_LETTER_QUEUE)) {
+            if (!sets(GroupOption.DEAD_LETTER_TOPIC)) {
+                reset.add(GroupOption.DEAD_LETTER_TOPIC);
+            }
+            return "";
+        }
+        String name = texts.remove(GroupOption.DEAD_LETTER_QUEUE);
+        if (name != null) {
+            if (texts.put(GroupOption.DEAD_LETTER_TOPIC, name) != null) {
+                throw DeadLetterTopics.invalidQueue("Set either 'dead_letter_queue' or 'dead_letter_topic', not both.");
+            }
+            reset.remove(GroupOption.DEAD_LETTER_TOPIC);
+        }
+        return name;
     }
 
     boolean sets(GroupOption option) {
@@ -74,7 +96,7 @@ final class GroupOptionsUpdate {
         texts.keySet().forEach(option -> explicit.add(option.key()));
         reset.forEach(option -> explicit.remove(option.key()));
 
-        QueueEntry queue = queue(state, topic, group);
+        QueueEntry queue = withDeadLetterQueue(queue(state, topic, group));
         var old =
                 new Base(group.options(), queue == null ? GroupOptions.DEFAULT : GroupOptions.QUEUE_DEFAULT, explicit);
         GroupOptions.Order order = order(old, queue);
@@ -98,10 +120,7 @@ final class GroupOptionsUpdate {
         boolean paused = flag(GroupOption.PAUSED, old, GroupOptions::paused);
         String start = texts.get(GroupOption.START);
         String rateLimit = texts.get(GroupOption.RATE_LIMIT);
-        String deadLetterTopic = texts.get(GroupOption.DEAD_LETTER_TOPIC);
-        GroupOptions.DeadLetterTopic target = deadLetterTopic == null
-                ? base(GroupOption.DEAD_LETTER_TOPIC, old).deadLetterTopic()
-                : DeadLetterTopics.choose(state, topic, deadLetterTopic, userId);
+        GroupOptions.DeadLetterTopic target = deadLetterTopic(state, topic, old, queue);
         GroupEntry changed = group.with(new GroupOptions(
                 order,
                 start == null
@@ -143,14 +162,37 @@ final class GroupOptionsUpdate {
         return changed.afterFirstClaim();
     }
 
+    private @Nullable QueueEntry withDeadLetterQueue(@Nullable QueueEntry queue) {
+        if (deadLetterQueue == null) {
+            return queue;
+        }
+        if (queue == null) {
+            throw DeadLetterTopics.invalidQueue(
+                    "Only a queue has a 'dead_letter_queue'. Another group can have a 'dead_letter_topic'.");
+        }
+        return queue.withDeadLetterQueue(deadLetterQueue);
+    }
+
+    private GroupOptions.@Nullable DeadLetterTopic deadLetterTopic(
+            CatalogState state, TopicEntry topic, Base old, @Nullable QueueEntry queue) {
+        String name = texts.get(GroupOption.DEAD_LETTER_TOPIC);
+        if (name == null) {
+            return base(GroupOption.DEAD_LETTER_TOPIC, old).deadLetterTopic();
+        }
+        return queue == null || Strings.isNullOrEmpty(deadLetterQueue)
+                ? DeadLetterTopics.choose(state, topic, name, userId)
+                : DeadLetterTopics.chooseQueue(state, topic, queue.fifo(), name, userId);
+    }
+
     /** The values behind the attributes VisibilityTimeout, DelaySeconds and RedrivePolicy. */
-    private static List<Number> seenBySqs(GroupOptions options) {
+    private static List<Object> seenBySqs(GroupOptions options) {
         GroupOptions.DeadLetterTopic target = options.deadLetterTopic();
         return List.of(
                 options.leaseMillis(),
                 options.delayMillis(),
                 options.maxDeliveries(),
-                target == null ? -1 : target.topicId());
+                target == null ? -1 : target.topicId(),
+                options.queue() == null ? Map.of() : options.queue().attributes());
     }
 
     private @Nullable QueueEntry queue(CatalogState state, TopicEntry topic, GroupEntry group) {

@@ -70,8 +70,14 @@ public final class GroupService {
      * A consumer group as clients see it. It has no members: clients join over other transports than HTTP.
      *
      * @param stream the name of the topic's stream
+     * @param deadLetterTopic null if there is none, or if it was deleted
      */
-    public record GroupView(String stream, TopicEntry topic, GroupEntry entry, List<OptionValue> options) {
+    public record GroupView(
+            String stream,
+            TopicEntry topic,
+            GroupEntry entry,
+            @Nullable TopicEntry deadLetterTopic,
+            List<OptionValue> options) {
         public static GroupView of(CatalogState state, TopicEntry topic, GroupEntry group) {
             GroupOptions options = group.options();
             TopicEntry target = DeadLetterTopics.find(state, topic.streamId(), group);
@@ -82,7 +88,10 @@ public final class GroupService {
                             .name(),
                     topic,
                     group,
+                    target,
                     Arrays.stream(GroupOption.values())
+                            // A program that writes these back would name the target twice.
+                            .filter(o -> o != GroupOption.DEAD_LETTER_QUEUE)
                             .filter(o -> o != GroupOption.QUEUE || options.queue() != null)
                             .filter(o -> o != GroupOption.KEEP_SCHEDULED
                                     || options.explicit().contains(o.key()))
@@ -263,6 +272,11 @@ public final class GroupService {
             Set<String> reset,
             int userId) {
         return changeOf(options, reset, userId, UnaryOperator.identity()).apply(state, topic, group);
+    }
+
+    /** @throws KeptlogException UNAUTHORIZED, also for a topic that does not exist */
+    public static void requireMaySendDeadLetters(CatalogState state, StreamEntry stream, String topic, int userId) {
+        DeadLetterTopics.requireSender(state, stream.id(), stream.findTopic(new Identifier.Name(topic)), userId);
     }
 
     /** @throws KeptlogException INVALID_OPTION_VALUE: a queue of the group's dead letter topic has a policy against it */

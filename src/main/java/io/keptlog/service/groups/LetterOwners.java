@@ -32,7 +32,7 @@ final class LetterOwners {
         TopicEntry target = DeadLetterTopics.find(state, streamId, source);
         return queue == null || (target != null && Queue.forDeadLetters(source, target) != null)
                 ? source
-                : source.with(source.options().withQueue(queue.withoutDeadLetterQueue()));
+                : source.with(source.options().withQueue(queue.withDeadLetterQueue("")));
     }
 
     /**

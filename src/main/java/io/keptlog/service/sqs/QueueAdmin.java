@@ -255,9 +255,7 @@ public final class QueueAdmin {
         if (!redrive.isEmpty()) {
             RedrivePolicy policy = RedrivePolicy.parse(redrive);
             account.requireSame(policy.accountId());
-            options.put(
-                    GroupOption.DEAD_LETTER_TOPIC.key(),
-                    lifecycle.deadLetterTopicId(account.streamId(), policy.queueName(), fifo));
+            options.put(GroupOption.DEAD_LETTER_QUEUE.key(), policy.queueName());
             options.put(GroupOption.MAX_DELIVERIES.key(), Integer.toString(policy.maxReceiveCount()));
         }
         return options;

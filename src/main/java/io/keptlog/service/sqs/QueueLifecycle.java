@@ -28,7 +28,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -40,12 +39,8 @@ import org.slf4j.LoggerFactory;
  * a group is what a crash, or a concurrent request, leaves between the two steps; the next request finishes it. Thread-safe.
  */
 public final class QueueLifecycle {
-    /** The option that sets {@code dead_letter_topic} by the name of a queue. */
-    public static final String DEAD_LETTER_QUEUE = "dead_letter_queue";
-
-    public static final List<String> OPTION_KEYS = Stream.concat(
-                    Stream.of(DEAD_LETTER_QUEUE),
-                    GroupOption.KEYS.stream().filter(key -> !key.equals(GroupOption.QUEUE.key())))
+    public static final List<String> OPTION_KEYS = GroupOption.KEYS.stream()
+            .filter(key -> !key.equals(GroupOption.QUEUE.key()))
             .toList();
 
     /** The settings of a topic that is made for a queue. */
@@ -86,12 +81,7 @@ public final class QueueLifecycle {
      */
     public Queue create(int streamId, String name, Map<String, String> options, int userId) {
         return create(
-                streamId,
-                name,
-                options,
-                userId,
-                QueueAttribute.RETENTION_DEFAULT_SECONDS,
-                namingDeadLetterQueue(options));
+                streamId, name, options, userId, QueueAttribute.RETENTION_DEFAULT_SECONDS, UnaryOperator.identity());
     }
 
     Queue create(
@@ -116,19 +106,9 @@ public final class QueueLifecycle {
     public Queue createOn(int streamId, Identifier topic, String name, Map<String, String> options, int userId) {
         Map<String, String> ofGroup = optionsOfNewGroup(streamId, name, options);
         var stream = new Identifier.Numeric(streamId);
-        Queue created = queueOf(groups.create(stream, topic, name, ofGroup, userId, namingDeadLetterQueue(options)));
+        Queue created = queueOf(groups.create(stream, topic, name, ofGroup, userId));
         reconnectSources(created, userId);
         return created;
-    }
-
-    /** @param options any of {@link #OPTION_KEYS}; the others stay as they are */
-    public void update(Queue queue, Map<String, String> options, int userId) {
-        groups.update(
-                queue.groupName(),
-                groupOptions(queue.topic().streamId(), queue.entry().name(), options),
-                Set.of(),
-                userId,
-                namingDeadLetterQueue(options));
     }
 
     private Map<String, String> optionsOfNewGroup(int streamId, String name, Map<String, String> options) {
@@ -145,12 +125,7 @@ public final class QueueLifecycle {
                     "The stream already has a queue named '" + name + "'.",
                     "name");
         }
-        Map<String, String> ofGroup = groupOptions(streamId, name, options);
-        ofGroup.put(GroupOption.QUEUE.key(), name);
-        return ofGroup;
-    }
 
-    private Map<String, String> groupOptions(int streamId, String name, Map<String, String> options) {
         for (String key : options.keySet()) {
             if (!OPTION_KEYS.contains(key)) {
                 throw new KeptlogException(
@@ -161,48 +136,8 @@ public final class QueueLifecycle {
             }
         }
         var ofGroup = new HashMap<>(options);
-        String target = ofGroup.remove(DEAD_LETTER_QUEUE);
-        if (target != null) {
-            String topic = target.isEmpty() ? "" : deadLetterTopicId(streamId, target, QueueEntry.isFifo(name));
-            if (ofGroup.put(GroupOption.DEAD_LETTER_TOPIC.key(), topic) != null) {
-                throw invalidTarget("Set either 'dead_letter_queue' or 'dead_letter_topic', not both.");
-            }
-        }
+        ofGroup.put(GroupOption.QUEUE.key(), name);
         return ofGroup;
-    }
-
-    String deadLetterTopicId(int streamId, String queueName, boolean fifo) {
-        return deadLetterTopicId(find(streamId, queueName), queueName, fifo);
-    }
-
-    /**
-     * The value of {@code dead_letter_topic} that stands for a dead letter queue.
-     *
-     * @param target null if the stream has no queue of this name
-     * @param fifo whether the source is a FIFO queue
-     */
-    public static String deadLetterTopicId(@Nullable Queue target, String queueName, boolean fifo) {
-        if (target == null) {
-            throw invalidTarget("The dead letter queue " + SqsException.quoted(queueName)
-                    + " does not exist. Create it first, in the same stream.");
-        }
-        if (target.entry().fifo() != fifo) {
-            throw invalidTarget("The dead letter queue must be a " + (fifo ? "FIFO" : "standard") + " queue too.");
-        }
-        return Integer.toString(target.topic().id());
-    }
-
-    private static KeptlogException invalidTarget(String reason) {
-        return new KeptlogException(ErrorCode.INVALID_OPTION_VALUE, reason, DEAD_LETTER_QUEUE);
-    }
-
-    /** A topic can have several queues, so its id alone does not say which one was meant. */
-    public static UnaryOperator<QueueEntry> namingDeadLetterQueue(Map<String, String> options) {
-        String target = options.get(DEAD_LETTER_QUEUE);
-        return entry -> target == null
-                ? entry
-                : entry.withAttribute(QueueAttribute.REDRIVE_POLICY.wireName(), "")
-                        .withAttribute(QueueEntry.DEAD_LETTER_QUEUE, target);
     }
 
     private static TopicSettings topicSettings(long retentionSeconds) {
@@ -275,7 +210,7 @@ public final class QueueLifecycle {
     /** The new queue exists by now, so a source that would close a cycle, for example, must not fail the request. */
     private void reconnect(Queue source, String topicId, int userId) {
         try {
-            update(source, Map.of(GroupOption.DEAD_LETTER_TOPIC.key(), topicId), userId);
+            groups.update(source.groupName(), Map.of(GroupOption.DEAD_LETTER_TOPIC.key(), topicId), Set.of(), userId);
         } catch (KeptlogException e) {
             if (e.code() != ErrorCode.INVALID_OPTION_VALUE && e.code() != ErrorCode.UNAUTHORIZED) {
                 throw e;
@@ -311,13 +246,13 @@ public final class QueueLifecycle {
                 && user.effectivePermissions()
                         .on(source.topic().streamId(), source.topic().id())
                         .manageTopic()
-                && namedTarget(source, state).equals(created.entry().name())
+                && namedTarget(source).equals(created.entry().name())
                 && source.topic().id() != created.topic().id()
                 && RedriveAllowPolicy.of(created.entry()).allows(source.entry());
     }
 
-    private static String namedTarget(Queue source, CatalogState state) {
-        String policy = RedrivePolicy.asSet(source, state);
+    private static String namedTarget(Queue source) {
+        String policy = QueueAttribute.REDRIVE_POLICY.stored(source);
         return policy.isEmpty()
                 ? source.entry().attributes().getOrDefault(QueueEntry.DEAD_LETTER_QUEUE, "")
                 : RedrivePolicy.parse(policy).queueName();

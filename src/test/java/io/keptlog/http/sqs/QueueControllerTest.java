@@ -114,13 +114,43 @@ class QueueControllerTest extends SqsFixture {
                 .allSatisfy(reply -> assertThat(reply.header(WARNING)).startsWith("no_dead_letter_queue;"));
         assertThat(List.of(
                         root.put(group, "{'options': {'lease': '1m'}}"),
-                        root.put(group, "{'options': {'dead_letter_topic': 'jobs'}}"),
+                        root.put(group, "{'options': {'dead_letter_queue': 'jobs'}}"),
                         create("{'name': 'unlimited'}"),
                         create("{'name': 'safe', 'options': {'max_deliveries': 3, 'dead_letter_queue': 'jobs'}}")))
                 .allSatisfy(reply ->
                         assertThat(reply.expect(200, 204).header(WARNING)).isNullOrEmpty());
         assertThat(root.put(group, "{'options': {'dead_letter_topic': null}}").header(WARNING))
                 .startsWith("no_dead_letter_queue;");
+    }
+
+    @Test
+    void theTopicOfAQueueGetsAWarningInPlaceOfADeadLetterQueue() {
+        String group = stream + "/topics/mails/consumer-groups/mails";
+        String lookAlike = "{'options': {'dead_letter_topic': 'jobs'}}";
+        assertThat(List.of(
+                        create("{'name': 'mails', 'options': {'dead_letter_topic': 'jobs'}}"),
+                        root.put(group, lookAlike)))
+                .allSatisfy(reply -> assertThat(reply.header(WARNING)).startsWith("dead_letter_queue_not_named;"));
+        assertThat(List.of(
+                        root.put(group, "{'options': {'lease': '1m'}}"),
+                        root.put(group, "{'options': {'dead_letter_queue': 'jobs'}}"),
+                        root.put(group, lookAlike)))
+                .allSatisfy(
+                        reply -> assertThat(reply.expect(204).header(WARNING)).isNullOrEmpty());
+    }
+
+    @Test
+    void everyWayToASecondQueueOnATopicWarns() {
+        String groups = stream + "/topics/jobs/consumer-groups";
+        assertThat(root.post(groups, "{'name': 'later'}").expect(200).header(WARNING))
+                .isNullOrEmpty();
+        assertThat(List.of(
+                        create("{'name': 'second', 'topic': 'jobs'}"),
+                        root.post(groups, "{'name': 'a', 'options': {'queue': 'a'}}"),
+                        root.put(groups + "/later", "{'options': {'queue': 'b'}}")))
+                .allSatisfy(reply -> assertThat(reply.header(WARNING)).startsWith("queues_share_topic;"));
+        sqs.send("jobs", "for both");
+        assertThat(SqsClient.bodies(sqs.receive("second", ""))).containsExactly("for both");
     }
 
     @Test

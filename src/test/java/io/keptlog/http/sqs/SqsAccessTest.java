@@ -150,6 +150,40 @@ class SqsAccessTest extends SqsFixture {
     }
 
     @Test
+    void anEndpointMayEndInAnAccountIdAndAnyOtherPathIsExplained() {
+        String send = Client.json("{'QueueUrl': '%s', 'MessageBody': 'a'}", sqs.url("jobs"));
+        for (String path : List.of("/000000000000", "/" + sqs.account() + "/")) {
+            sqs.post(path, "SendMessage", send).expect(200);
+            sqs.post(path, "ListQueues", "{}").has("/QueueUrls", List.of(sqs.url("jobs")));
+            refused(sqs.post(path, "PurgeQueue", "{}"), 400, "MissingParameter");
+        }
+        for (String path : List.of("/sqs", "/queue/jobs", "/123", "/streams")) {
+            assertThat(refused(sqs.post(path, "SendMessage", send), 404, "InvalidAddress"))
+                    .contains(server());
+        }
+        assertThat(stored("jobs")).containsExactly("a", "a");
+
+        String inbox = root.post(stream + "/topics/jobs/inboxes", "{'name': 'hook'}")
+                .expect(200)
+                .text("/path");
+        sqs.post(inbox, "SendMessage", send).expect(200, 201);
+        assertThat(stored("jobs")).endsWith(send);
+    }
+
+    @Test
+    void aPolicyDoesNotTellWhetherAForbiddenQueueExists() {
+        sqs.create("other", "").expect(200);
+        sqs.create("other.fifo", "'FifoQueue': 'true'").expect(200);
+        SqsClient manager = userWith("{'topics': {'0': {'manage_topic': true}}}");
+        for (String target : List.of("other", "other.fifo", "absent")) {
+            refused(
+                    manager.on("jobs", "SetQueueAttributes", "'Attributes': {" + redriveTo(target, "1") + "}"),
+                    403,
+                    "AccessDenied");
+        }
+    }
+
+    @Test
     void changesOfQueuesAreAuditedAndAllActionsAreMeasured() {
         var logger = (Logger) LoggerFactory.getLogger(AuditLog.LOGGER);
         var seen = new ListAppender<ILoggingEvent>();

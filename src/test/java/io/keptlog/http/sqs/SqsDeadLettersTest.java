@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.system.harness.RawSocket;
 import io.keptlog.system.harness.Reply;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class SqsDeadLettersTest extends DeadLetterFixture {
@@ -51,6 +52,50 @@ class SqsDeadLettersTest extends DeadLetterFixture {
         decide("retry").has("/count", 1);
         assertThat(size("last")).isZero();
         assertThat(peek("jobs")).containsExactly("b");
+    }
+
+    @Test
+    void andThroughQueuesThatHaveHadEachOtherForTheirDeadLetters() {
+        sqs.create("last", "").expect(200);
+        fail("jobs", "a", "b");
+        set("jobs", redriveTo("last", "1"));
+        set("dead", redriveTo("jobs", "1"));
+        fail("dead");
+        fail("jobs");
+        delete("last", 0);
+
+        root.get(group("jobs")).has("/dead", 2).has("/balance/discarded", 2);
+        decide("skip").has("/count", 2);
+        assertThat(size("last")).isZero();
+    }
+
+    @Test
+    void aDeadLetterQueueThatIsCreatedAgainFindsASourceWhoseLimitWasChanged() {
+        root.put(group("jobs"), "{'options': {'max_deliveries': 2}}").expect(204);
+        sqs.on("dead", "DeleteQueue", "").expect(200);
+        sqs.create("dead", "").expect(200);
+
+        root.get(stream + "/queues/jobs").has("/dead_letter_queue", "dead");
+        sqs.send("jobs", "a");
+        assertThat(peek("jobs")).containsExactly("a");
+        fail("jobs");
+        assertThat(peek("dead")).containsExactly("a");
+    }
+
+    @Test
+    void aStaleHandleHasAnotherCodeInABatchThanAlone() {
+        sqs.create("steps.fifo", FIFO).expect(200);
+        send("steps.fifo", "a", "a");
+        String stale = "'VisibilityTimeout': 0, 'ReceiptHandle': '"
+                + sqs.receive("steps.fifo", "'VisibilityTimeout': 0").text("/Messages/0/ReceiptHandle") + "'";
+        assertThat(peek("steps.fifo")).hasSize(1);
+
+        for (String action : List.of("ChangeMessageVisibility", "DeleteMessage")) {
+            refused(sqs.on("steps.fifo", action, stale), 400, INVALID);
+            sqs.on("steps.fifo", action + "Batch", "'Entries': [{'Id': 'a', " + stale + "}]")
+                    .has("/Failed/0/Code", "ReceiptHandleIsInvalid")
+                    .has("/Failed/0/SenderFault", true);
+        }
     }
 
     @Test

@@ -100,6 +100,31 @@ class SqsLetterOwnersTest extends DeadLetterFixture {
     }
 
     @Test
+    void anUpdateOfTheGroupNamesADeadLetterQueueAndTakesItAway() {
+        plainTopicWithANotifier();
+        root.put(group("jobs"), "{'options': {'dead_letter_queue': 'notifier'}}")
+                .expect(204);
+        fail("jobs", "a");
+        root.post(stream + "/queues/notifier/move-tasks", "{}").expect(200, 201, 202);
+        ends("notifier", "COMPLETED");
+        fail("jobs");
+        deleteAll("notifier");
+        retry("jobs").has("/count", 0);
+
+        root.put(group("jobs"), "{'options': {'dead_letter_queue': null, 'dead_letter_topic': 'failed'}}")
+                .expect(204);
+        fail("jobs", "b");
+        deleteAll("notifier");
+        retry("jobs").has("/count", 1);
+
+        root.put(group("jobs"), "{'options': {'dead_letter_queue': 'dead', 'dead_letter_topic': null}}")
+                .expect(204);
+        root.get(stream + "/queues/jobs").has("/dead_letter_queue", "dead");
+        root.put(group("jobs"), "{'reset': ['dead_letter_queue']}").expect(204);
+        root.get(group("jobs")).has("/options/dead_letter_topic/value", "");
+    }
+
+    @Test
     void aQueueKeepsItsLettersWhenThePolicyChanges() {
         fail("jobs", "a");
         set("jobs", "'RedrivePolicy': ''");

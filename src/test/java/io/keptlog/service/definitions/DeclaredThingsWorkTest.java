@@ -126,6 +126,31 @@ class DeclaredThingsWorkTest extends DefinitionsFixture {
                 .contains("no dead letter queue");
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"dead_letter_queue", "dead_letter_topic"})
+    void aFileDoesNotTellWhetherAForbiddenTargetOfDeadLettersExists(String key) {
+        apply("streams: {shop: {queues: {mails: , hidden: , hidden.fifo: }}}");
+        apply(
+                "users: {web: {password: '${PASSWORD}', permissions: {streams: {shop: {topics: {mails: {manage_topic: true}}}}}}}");
+
+        assertThat(Stream.of("hidden", "hidden.fifo", "absent")
+                        .map(target -> file("streams: {shop: {queues: {mails: {%s: %s}}}}".formatted(key, target)))
+                        .map(file -> send(root.as(web, password), file, false)
+                                .expect(403)
+                                .text("/reason"))
+                        .distinct())
+                .singleElement()
+                .asString()
+                .contains("send_messages");
+    }
+
+    @Test
+    void twoQueuesOnOneTopicGetAWarningOnce() {
+        String text = "streams: {shop: {queues: {mails: }, topics: {mails: {groups: {audit: {queue: audit}}}}}}";
+        assertThat(warnings(apply(text))).hasSize(2).allMatch(warning -> warning.contains("another queue"));
+        assertThat(warnings(apply(text))).isEmpty();
+    }
+
     @Test
     void aSourceThatCannotBeReconnectedDoesNotFailTheNewQueue() {
         apply(FILE);

@@ -96,6 +96,7 @@ class ExportPropertyTest {
             entry("backoff_max", List.of("1h")),
             entry("max_deliveries", List.of("3", "10")),
             entry("dead_letter_topic", List.of("", "0", "1", "2", "3")),
+            entry("dead_letter_queue", List.of("", "a", "c.fifo")),
             entry("on_dead_letter", List.of("skip")),
             entry("delay", List.of("1d")),
             entry("pause_after", List.of("0", "7")),
@@ -170,9 +171,10 @@ class ExportPropertyTest {
             Reply export = owner.get("/definitions?format=" + format).expect(200);
             assertThat(export.at("/warnings").toString()).doesNotContain("refuse");
             exports.add(export.text("/text"));
+            // A group without options protects its jobs once a file declares it.
             assertThat(apply(exports.getLast()).at("/changes"))
                     .as(exports.getLast())
-                    .isEmpty();
+                    .allSatisfy(change -> assertThat(change.path("details")).hasToString("[\"protects_jobs=true\"]"));
         }
         String withSecrets = "\n---\n" + secretsOfTheStream();
         AppliedDefinitions remembered = catalog.state().definitions();

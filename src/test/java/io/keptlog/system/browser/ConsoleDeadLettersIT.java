@@ -51,6 +51,22 @@ class ConsoleDeadLettersIT extends ConsoleFixture {
         browser.screenshot("wide-light-balance");
     }
 
+    @Test
+    void anExistingQueueGetsADeadLetterQueue() {
+        String stream = client.newStream();
+        client.post(stream + "/queues", "{'name': 'mails'}").expect(200);
+        client.post(stream + "/queues", "{'name': 'failed'}").expect(200);
+        logIn();
+        browser.page(stream);
+        browser.click("a[href^='#/groups/'].strong", "mails");
+
+        browser.button("Edit");
+        browser.type("dead_letter_queue", "failed");
+        browser.button("dialog", "Save");
+        browser.find("main p a", "failed");
+        client.get(stream + "/queues/mails").has("/dead_letter_queue", "failed");
+    }
+
     private void tasksFail() {
         client.createStream("laundry");
         client.post(STREAM + "/queues", "{'name': 'celery-dead'}").expect(200);
