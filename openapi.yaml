@@ -7641,6 +7641,10 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/EventGap"
+        last_delivery:
+          type: boolean
+          description: "Only if true, or with lease_expired: whether a message of\
+            \ this claim has reached max_deliveries."
         lease_expired:
           type: boolean
           description: "Only if true: the one message of this claim comes alone, because\

@@ -763,6 +763,7 @@ components:
         partition_id: {type: integer, format: int32}
         lease_ms: {type: integer, format: int64}
         lease_expired: {type: boolean, description: "Only if true: the one message of this claim comes alone, because a lease on it has run out."}
+        last_delivery: {type: boolean, description: "Only if true, or with lease_expired: whether a message of this claim has reached max_deliveries."}
         events: {type: array, items: {$ref: "#/components/schemas/Event"}}
         gaps: {type: array, items: {$ref: "#/components/schemas/EventGap"}}
     JobState: {type: string, enum: [running, retrying, scheduled, held, dead, ready]}

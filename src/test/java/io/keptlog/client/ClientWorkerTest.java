@@ -335,8 +335,8 @@ class ClientWorkerTest extends ClientFixture {
     }
 
     @Test
-    void eventsWhoseLeaseHasRunOutRunAlone() throws Exception {
-        client.admin().createGroup(stream, TOPIC, GROUP, Map.of("backoff", "1ms"));
+    void eventsWhoseLeaseHasRunOutRunAloneInTheirLastDelivery() throws Exception {
+        client.admin().createGroup(stream, TOPIC, GROUP, Map.of("backoff", "1ms", "max_deliveries", "2"));
         store("killer", "neighbour");
         call("POST", "~/consumer-groups/" + GROUP + "/claims?max_messages=2&lease=1s", "");
         until(() -> !group().json().contains("\"open_claims\":1"));

@@ -6,6 +6,7 @@ import io.keptlog.service.users.TokenService;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.List;
+import java.util.function.Supplier;
 
 /**
  * @param header the value of the Authorization header
@@ -37,14 +38,22 @@ public record Credentials(String header, String origin, List<String> otherHeader
                 headers.subList(1, headers.size()));
     }
 
-    void applyTo(KeptlogClient.Builder library) {
-        String secret = header.substring(header.indexOf(' ') + 1);
-        if (header.startsWith("Bearer ")) {
-            library.token(secret);
+    /** Gives the library credentials whose secret may change, but not their kind or user. */
+    static void apply(Supplier<Credentials> current, KeptlogClient.Builder library) {
+        if (current.get().header.startsWith("Bearer ")) {
+            library.token(() -> current.get().secret());
         } else {
-            String[] pair = new String(Base64.getDecoder().decode(secret), StandardCharsets.UTF_8).split(":", 2);
-            library.password(pair[0], pair[1]);
+            library.password(
+                    current.get().userAndPassword()[0], () -> current.get().userAndPassword()[1]);
         }
+    }
+
+    private String secret() {
+        return header.substring(header.indexOf(' ') + 1);
+    }
+
+    private String[] userAndPassword() {
+        return new String(Base64.getDecoder().decode(secret()), StandardCharsets.UTF_8).split(":", 2);
     }
 
     @Override

@@ -8,6 +8,8 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** Repeats a request with the other readings of the password, until one of them has been accepted. Thread-safe. */
 final class PasswordReadings implements Authenticator {
@@ -17,16 +19,19 @@ final class PasswordReadings implements Authenticator {
     private static final Duration BUSY_PAUSE = Duration.ofSeconds(1);
 
     private final ServerWarnings warnings;
-    private volatile Credentials credentials;
+    private final Supplier<Credentials> source;
+    private volatile @Nullable Accepted accepted;
 
-    PasswordReadings(Credentials credentials, ServerWarnings warnings) {
-        this.credentials = credentials;
+    private record Accepted(Credentials given, Credentials reading) {}
+
+    PasswordReadings(Supplier<Credentials> source, ServerWarnings warnings) {
+        this.source = source;
         this.warnings = warnings;
     }
 
     @Override
     public Answer send(Request request, Server server) throws IOException, InterruptedException {
-        Credentials tried = credentials;
+        Credentials tried = current();
         Answer first = exchange(server, request, tried.header());
         if (!NOT_LOGGED_IN.contains(first.status())) {
             keepIfAccepted(tried, tried.header(), first);
@@ -64,14 +69,16 @@ final class PasswordReadings implements Authenticator {
 
     /** After a request has succeeded, these have the reading that the server accepts. */
     Credentials current() {
-        return credentials;
+        Credentials given = source.get();
+        Accepted known = accepted;
+        return known != null && known.given().equals(given) ? known.reading() : given;
     }
 
     private void keepIfAccepted(Credentials tried, String header, Answer answer) {
         if (tried.otherHeaders().isEmpty() || !answer.isSuccess()) {
             return;
         }
-        credentials = new Credentials(header, tried.origin(), List.of());
+        accepted = new Accepted(tried, new Credentials(header, tried.origin(), List.of()));
         if (!header.equals(tried.header())) {
             warnings.once("the stored password includes invisible characters, such as a byte order mark or a line end."
                     + " Set it again to remove them. " + tried.origin());
@@ -80,6 +87,6 @@ final class PasswordReadings implements Authenticator {
 
     @Override
     public String origin() {
-        return credentials.origin();
+        return source.get().origin();
     }
 }

@@ -7,6 +7,7 @@ import io.keptlog.client.KeptlogClient;
 import io.keptlog.client.internal.Answer;
 import io.keptlog.client.internal.Body;
 import io.keptlog.client.internal.PartitionCursor;
+import io.keptlog.client.internal.ReloadedFile;
 import io.keptlog.client.internal.Request;
 import io.keptlog.client.internal.Transport;
 import io.keptlog.domain.SavedText;
@@ -27,6 +28,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
@@ -44,7 +46,7 @@ public final class ServerClient implements AutoCloseable {
 
     private final Transport transport;
     private final List<URI> servers;
-    private final @Nullable SSLContext trust;
+    private final @Nullable Supplier<SSLContext> trust;
     private final PasswordReadings readings;
 
     /**
@@ -52,8 +54,12 @@ public final class ServerClient implements AutoCloseable {
      * @throws IOException the file cannot be read or contains no certificate
      */
     public ServerClient(List<URI> servers, Credentials credentials, @Nullable Path authorities) throws IOException {
+        this(servers, () -> credentials, authorities);
+    }
+
+    ServerClient(List<URI> servers, Supplier<Credentials> credentials, @Nullable Path authorities) throws IOException {
         this.servers = servers;
-        this.trust = authorities == null ? null : trusting(authorities);
+        this.trust = authorities == null ? null : reloadedTrust(authorities);
         List<String> remote = new ArrayList<>();
         for (URI server : servers) {
             try {
@@ -81,12 +87,17 @@ public final class ServerClient implements AutoCloseable {
     public KeptlogClient library() {
         KeptlogClient.Builder builder =
                 KeptlogClient.builder().urls(servers.stream().map(URI::toString).toArray(String[]::new));
-        readings.current().applyTo(builder);
+        Credentials.apply(readings::current, builder);
         return (trust == null ? builder : builder.sslContext(trust)).build();
     }
 
     public static boolean isThisMachine(String host) throws IOException {
         return InetAddress.getByName(host).isLoopbackAddress();
+    }
+
+    /** Follows the changes of the file. */
+    public static Supplier<SSLContext> reloadedTrust(Path pem) throws IOException {
+        return new ReloadedFile<>(pem, ServerClient::trusting, Output::warn);
     }
 
     public static SSLContext trusting(Path pem) throws IOException {

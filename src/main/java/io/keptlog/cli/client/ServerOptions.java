@@ -7,6 +7,7 @@ import io.keptlog.cli.terminal.Output;
 import io.keptlog.cli.terminal.PasswordPrompt;
 import io.keptlog.cli.terminal.SecretLine;
 import io.keptlog.client.internal.HostNames;
+import io.keptlog.client.internal.ReloadedFile;
 import io.keptlog.config.settings.ProcessVariables;
 import io.keptlog.domain.SavedText;
 import java.io.IOException;
@@ -101,7 +102,14 @@ public final class ServerOptions {
      */
     public ServerClient connect() throws IOException {
         List<URI> servers = addresses();
-        return new ServerClient(servers, credentials(servers.getFirst()), authorities());
+        Path secretFile = tokenFile != null ? tokenFile : passwordFile;
+        if (secretFile == null) {
+            return new ServerClient(servers, credentials(servers.getFirst()), authorities());
+        }
+        return new ServerClient(
+                servers,
+                new ReloadedFile<>(secretFile, changed -> credentials(servers.getFirst()), Output::warn),
+                authorities());
     }
 
     /** Like {@link #connect()}, with this password instead of any other secret. */

@@ -124,6 +124,8 @@ public final class ConsumeCommand extends ServerCommand {
     private boolean follow(ServerClient client, int partition, boolean longPolls)
             throws IOException, InterruptedException {
         PartitionCursor reader = reader(client, partition);
+        // Reading the stored offset needs the same permission as a poll.
+        follower.hasRead();
         var backoff = new Backoff();
         while (toPrint.get() > 0) {
             if (round(client, reader, longPolls)) {
@@ -144,6 +146,7 @@ public final class ConsumeCommand extends ServerCommand {
         }
         long before = reader.next();
         JsonNode reply = request(isRetry -> reader.read(count, wait && !isRetry ? Follower.WAIT_MILLIS : 0));
+        follower.hasRead();
         int shown;
         synchronized (options) {
             shown = options.print(reply, toPrint.get());

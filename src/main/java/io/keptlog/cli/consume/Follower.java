@@ -3,6 +3,7 @@ package io.keptlog.cli.consume;
 
 import io.keptlog.cli.terminal.Impossible;
 import io.keptlog.cli.terminal.Output;
+import io.keptlog.client.internal.Outage;
 import io.keptlog.client.internal.Retry;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
@@ -14,13 +15,14 @@ import java.util.concurrent.ExecutorCompletionService;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
-/** Keeps a command reading through restarts and failovers. Each partition has a thread, so none waits for another. Thread-safe. */
+/** Keeps a command reading through restarts, failovers and short refusals. Each partition has a thread, so none waits for another. Thread-safe. */
 final class Follower {
     /** Each long poll takes a connection. */
     static final int CONNECTIONS_MAX = 64;
 
     static final long WAIT_MILLIS = 20_000;
 
+    private final Outage outage = new Outage(System::nanoTime);
     private volatile boolean hasAnswered;
     /** The requests that are being retried. An outage lasts while there are any. */
     private int failing;
@@ -30,7 +32,7 @@ final class Follower {
      * should not wait for messages, so that the end of the outage is reported at once.
      */
     <T> T retried(Retry.Attempt<T> request) throws IOException, InterruptedException {
-        return Retry.run(this::again, isRetry -> {
+        return Retry.runWhile(this::again, isRetry -> {
             T reply = request.run(isRetry);
             hasAnswered = true;
             if (isRetry) {
@@ -40,20 +42,30 @@ final class Follower {
         });
     }
 
+    /** Call it after each read. Before the first, a refusal ends the command at once. */
+    void hasRead() {
+        outage.succeeded();
+    }
+
     private boolean again(IOException failure, boolean isFirstFailure) {
+        if (Retry.isRefusal(failure) && !outage.toleratesDenial(failure)) {
+            return false;
+        }
         if (failure instanceof Impossible || !(failure instanceof ServerRefused || hasAnswered)) {
             return false;
         }
         hasAnswered = true;
-        if (isFirstFailure) {
-            failed(failure);
-        }
+        failed(failure, isFirstFailure);
         return true;
     }
 
-    private synchronized void failed(IOException why) {
-        if (failing++ == 0) {
-            System.err.println(Output.reason(why).replaceFirst("\\.?$", ".") + " Retrying until it works.");
+    private synchronized void failed(IOException why, boolean isFirstFailure) {
+        boolean begins = isFirstFailure && failing++ == 0;
+        if (outage.shouldReport(why, begins)) {
+            System.err.println(Output.reason(why).replaceFirst("\\.?$", ".")
+                    + (!begins
+                            ? " Still retrying."
+                            : Retry.isRefusal(why) ? " Retrying for a minute." : " Retrying until it works."));
         }
     }
 

@@ -151,7 +151,11 @@ public final class TailCommand extends ServerCommand {
     }
 
     private JsonNode read(PartitionCursor reader, int count, boolean wait) throws IOException, InterruptedException {
-        return follower.retried(isRetry -> reader.read(count, wait && !isRetry ? Follower.WAIT_MILLIS : 0));
+        JsonNode reply = follower.retried(isRetry -> reader.read(count, wait && !isRetry ? Follower.WAIT_MILLIS : 0));
+        if (follow) {
+            follower.hasRead();
+        }
+        return reply;
     }
 
     private void sayWhereItEnds(ServerClient client, int partition) throws IOException, InterruptedException {

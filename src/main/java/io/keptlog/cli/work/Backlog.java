@@ -4,6 +4,8 @@ package io.keptlog.cli.work;
 import io.keptlog.cli.client.ServerClient;
 import io.keptlog.cli.terminal.Impossible;
 import io.keptlog.cli.terminal.Output;
+import io.keptlog.client.internal.Outage;
+import io.keptlog.client.internal.Retry;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import tools.jackson.databind.JsonNode;
@@ -18,6 +20,7 @@ final class Backlog {
     private final ServerClient client;
     private final String groupPath;
     private final int threads;
+    private final Outage outage = new Outage(System::nanoTime);
     private long lookedAt;
     /** The lag with which the group first seemed to be blocked, and the count of empty claims at that time. */
     private long blockedLag = MOVING;
@@ -25,6 +28,8 @@ final class Backlog {
     private long blockedAt;
 
     Backlog(ServerClient client, String groupPath, int threads) {
+        // The command has ended at its start if it may not read the group.
+        outage.succeeded();
         this.client = client;
         this.groupPath = groupPath;
         this.threads = threads;
@@ -44,11 +49,15 @@ final class Backlog {
         JsonNode group;
         try {
             group = client.get(groupPath);
+            outage.succeeded();
         } catch (IOException e) {
-            if (e instanceof ServerRefused refused && !refused.isTransient()) {
+            if (e instanceof ServerRefused refused && !refused.isTransient() && !outage.toleratesDenial(e)) {
                 throw e;
             }
-            // The worker reports the outage.
+            // The worker reports other outages, but may still be allowed to claim.
+            if (Retry.isRefusal(e) && outage.shouldReport(e, false)) {
+                Output.warn(Output.reason(e) + " Retrying.");
+            }
             return false;
         }
         long lag = group.path("lag_messages").asLong();

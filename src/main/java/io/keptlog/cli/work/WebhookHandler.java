@@ -33,6 +33,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
@@ -59,8 +60,8 @@ final class WebhookHandler implements EventHandler, AutoCloseable {
     private final Duration timeout;
     private final WorkState state;
     private final Suspects suspects = new Suspects();
-    private final @Nullable SSLContext trust;
-    private final HttpClient http;
+    private final @Nullable Supplier<SSLContext> trust;
+    private HttpClient http;
     /** No thread posts before this time. */
     private final AtomicLong notBeforeNanos = new AtomicLong(System.nanoTime());
 
@@ -71,7 +72,7 @@ final class WebhookHandler implements EventHandler, AutoCloseable {
         this.signer = signer;
         this.timeout = timeout;
         this.state = state;
-        this.trust = caFile == null ? null : ServerClient.trusting(caFile);
+        this.trust = caFile == null ? null : ServerClient.reloadedTrust(caFile);
         this.http = newClient();
     }
 
@@ -80,7 +81,16 @@ final class WebhookHandler implements EventHandler, AutoCloseable {
                 .version(HttpClient.Version.HTTP_1_1)
                 // A connection that never comes about must not look like a slow reply, which would count.
                 .connectTimeout(shorter(CONNECT_TIMEOUT, timeout.dividedBy(2).plusNanos(1)));
-        return (trust == null ? builder : builder.sslContext(trust)).build();
+        return (trust == null ? builder : builder.sslContext(trust.get())).build();
+    }
+
+    /** A client keeps its certificates, so a changed CA file needs a new one. */
+    private synchronized HttpClient currentClient() {
+        if (trust != null && !trust.get().equals(http.sslContext())) {
+            http.shutdown();
+            http = newClient();
+        }
+        return http;
     }
 
     private static URI parse(String text) throws Misuse {
@@ -149,7 +159,7 @@ final class WebhookHandler implements EventHandler, AutoCloseable {
         boolean mayHaveArrived = false;
         try {
             try {
-                return exchange(http, request, endNanos);
+                return exchange(currentClient(), request, endNanos);
             } catch (IOException e) {
                 if (isNotConnected(e) || e.getCause() instanceof TimeoutException) {
                     throw e;
@@ -235,7 +245,7 @@ final class WebhookHandler implements EventHandler, AutoCloseable {
     }
 
     @Override
-    public void close() {
+    public synchronized void close() {
         http.shutdownNow();
     }
 }

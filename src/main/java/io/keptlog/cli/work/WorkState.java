@@ -10,6 +10,7 @@ import io.keptlog.client.KeptlogException;
 import io.keptlog.client.RejectException;
 import io.keptlog.client.ReturnException;
 import io.keptlog.client.WorkerListener;
+import io.keptlog.client.internal.ServerRefused;
 import io.keptlog.domain.Offsets;
 import java.io.IOException;
 import java.time.Duration;
@@ -43,7 +44,7 @@ final class WorkState implements WorkerListener {
     /** Counts of deliveries. Its members are those of the JSON output. */
     record Summary(long done, long failed, long rejected) {}
 
-    private record Outage(long sinceNanos, String why) {}
+    private record Outage(long sinceNanos, String why, boolean isAccessDenied) {}
 
     /** @param retryFor how long an outage may last; null for no limit */
     WorkState(@Nullable Duration retryFor) {
@@ -107,12 +108,19 @@ final class WorkState implements WorkerListener {
     }
 
     void away(String who, String why) {
-        if (outages.putIfAbsent(who, new Outage(System.nanoTime(), why)) == null) {
+        if (noteOutage(who, why, false)) {
             Output.warn(why + " Retrying.");
         }
     }
 
-    void back(String who) {
+    /** Keeps the latest cause, and returns whether the outage has just begun. */
+    private synchronized boolean noteOutage(String who, String why, boolean isAccessDenied) {
+        Outage before = outages.get(who);
+        outages.put(who, new Outage(before == null ? System.nanoTime() : before.sinceNanos(), why, isAccessDenied));
+        return before == null;
+    }
+
+    synchronized void back(String who) {
         if (outages.remove(who) != null) {
             System.err.println(who + " answers again.");
         }
@@ -121,7 +129,8 @@ final class WorkState implements WorkerListener {
     void giveUpIfAwayTooLong() {
         for (Outage outage : outages.values()) {
             if (retryFor != null && System.nanoTime() - outage.sinceNanos() >= retryFor.toNanos()) {
-                fail(new IOException(outage.why() + " Gave up after " + Output.duration(retryFor.toMillis()) + "."));
+                String why = outage.why() + " Gave up after " + Output.duration(retryFor.toMillis()) + ".";
+                fail(outage.isAccessDenied() ? new Impossible(why) : new IOException(why));
             }
         }
     }
@@ -169,7 +178,13 @@ final class WorkState implements WorkerListener {
 
     @Override
     public void onOutage(KeptlogException why) {
-        away(SERVER, Output.reason(why));
+        boolean begins = noteOutage(SERVER, Output.reason(why), ServerRefused.isAccessDenied(why.status(), why.code()));
+        Output.warn(Output.reason(why) + (begins ? " Retrying." : " Still retrying."));
+    }
+
+    @Override
+    public void onOutageContinues(KeptlogException why) {
+        onOutage(why);
     }
 
     @Override

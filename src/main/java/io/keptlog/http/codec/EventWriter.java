@@ -68,9 +68,11 @@ public final class EventWriter {
     /** Those that come before the events. */
     static String claimMembers(Claimed claimed) {
         Grant grant = claimed.grant();
+        boolean leaseExpired = grant.pastOrNone().leaseExpired();
         return "\"claim_id\":\"" + claimed.claimId() + "\",\"partition_id\":" + claimed.partitionId()
                 + ",\"lease_ms\":" + grant.leaseMillis()
-                + (grant.pastOrNone().leaseExpired() ? ",\"lease_expired\":true" : "");
+                + (leaseExpired ? ",\"lease_expired\":true" : "")
+                + (leaseExpired || claimed.isLastDelivery() ? ",\"last_delivery\":" + claimed.isLastDelivery() : "");
     }
 
     static String claimGaps(Claimed claimed, List<Gap> missing) {

@@ -26,6 +26,7 @@ import io.keptlog.storage.Catalog;
 import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
@@ -84,10 +85,17 @@ public final class ClaimService {
     /**
      * A claim and the way to its messages.
      *
+     * @param isLastDelivery whether a failure or an expired lease would make one of its jobs a dead letter
      * @param withdraw run it if the reply cannot be sent, so that the delivery does not count
      */
     public record Claimed(
-            String claimId, int partitionId, Order order, Grant grant, JobMessages messages, Runnable withdraw) {}
+            String claimId,
+            int partitionId,
+            Order order,
+            Grant grant,
+            boolean isLastDelivery,
+            JobMessages messages,
+            Runnable withdraw) {}
 
     record Group(TopicEntry topic, GroupEntry entry) {
         static Group find(CatalogState state, GroupName name) {
@@ -155,6 +163,9 @@ public final class ClaimService {
                 partitionId,
                 taken.group().entry.options().order(),
                 grant,
+                Arrays.stream(grant.deliveries())
+                        .anyMatch(
+                                count -> count >= taken.group().entry.options().maxDeliveries()),
                 messages(taken.log(), grant, grant.offsets()),
                 () -> finder.withdraw(taken));
     }

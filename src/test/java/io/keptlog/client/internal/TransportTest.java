@@ -150,8 +150,12 @@ class TransportTest {
     }
 
     private Transport to(URI server, SSLContext tls) {
-        var transport =
-                new Transport(List.of(server), tls, NOBODY, warnings -> {}, new Transport.Advice("", "Trust it.", ""));
+        var transport = new Transport(
+                List.of(server),
+                tls == null ? null : () -> tls,
+                NOBODY,
+                warnings -> {},
+                new Transport.Advice("", "Trust it.", ""));
         opened.add(transport);
         return transport;
     }

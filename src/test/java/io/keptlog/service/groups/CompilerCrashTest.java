@@ -89,7 +89,13 @@ class CompilerCrashTest {
             var grant = new Grant(1, 1, offsets, deliveries, List.of(), null);
             writer.writeClaim(
                     new ClaimService.Claimed(
-                            "c", 0, Order.KEY, grant, new JobMessages(null, null, log, offsets, Map.of()), () -> {}),
+                            "c",
+                            0,
+                            Order.KEY,
+                            grant,
+                            false,
+                            new JobMessages(null, null, log, offsets, Map.of()),
+                            () -> {}),
                     false,
                     OutputStream.nullOutputStream());
         }

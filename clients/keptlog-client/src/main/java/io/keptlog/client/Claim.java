@@ -30,8 +30,7 @@ final class Claim {
     final String order;
 
     final long leaseMillis;
-    /** Whether an earlier lease on its event has run out, perhaps because the event killed its worker. */
-    final boolean followsExpiredLease;
+    final CrashRisk risk;
 
     final List<Event> events;
     final List<Gap> gaps;
@@ -48,8 +47,15 @@ final class Claim {
         order = String.join(",", answer.header("Keptlog-Order"));
         partition = reply.path("partition_id").asInt(PartitionOwners.ANY_PARTITION);
         leaseMillis = reply.path("lease_ms").asLong(0);
-        followsExpiredLease = reply.path("lease_expired").asBoolean(false);
         events = whole.events();
+        boolean leaseExpired = reply.path("lease_expired").asBoolean(false);
+        risk = events.isEmpty()
+                ? CrashRisk.NONE
+                : CrashRisk.of(
+                        leaseExpired,
+                        // A server before 0.6.0 does not say.
+                        reply.path("last_delivery").asBoolean(leaseExpired),
+                        events.get(0).deliveryCount());
         gaps = Gap.allOf(reply);
     }
 
@@ -73,6 +79,21 @@ final class Claim {
     /** Gives events back without counting their delivery. The server may have taken them back already, as successors of a failed one. */
     void returnEvents(List<Event> notStarted) throws InterruptedException {
         settle("/release", notStarted, Map.of("outcome", "return"), false);
+    }
+
+    /** Gives all events back without counting their delivery, because they must run alone. */
+    void leaveToIdleWorker(Duration delay) throws InterruptedException {
+        settle(
+                "/release",
+                events,
+                Map.of(
+                        "outcome",
+                        "return",
+                        DELAY,
+                        text(delay),
+                        "reason",
+                        "waits for an idle worker after an expired lease"),
+                false);
     }
 
     /** Releases the events as the handler's exception asks. */
@@ -111,7 +132,9 @@ final class Claim {
         body.put("offsets", settled.stream().map(Event::offset).toList());
         Request request = Request.json("POST", path + call, body, requests.client.requestTimeout());
         try {
-            var unused = Retry.run(Retry.within(SETTLE_MAX), isRetry -> requests.settle(request, partition));
+            var unused = Retry.runWhile(
+                    Retry.within(SETTLE_MAX, requests.outage::retriesResult),
+                    isRetry -> requests.settle(request, partition));
         } catch (IOException e) {
             boolean mayBeOlder = e instanceof ServerRefused bad && bad.status() == HttpURLConnection.HTTP_BAD_REQUEST;
             boolean isTooLarge =

@@ -36,7 +36,7 @@ final class ClaimFetcher {
 
     private final int onlyPartition;
     private final PartitionOwners owners;
-    private final Request createGroup;
+    private final @Nullable Request createGroup;
     private final WorkerListener listener;
     private volatile boolean groupExisted;
     private volatile long fallbackUntilNanos = System.nanoTime();
@@ -44,17 +44,16 @@ final class ClaimFetcher {
 
     /** @param parameters further query parameters of every claim request, each starting with an ampersand */
     ClaimFetcher(
-            ClientContext context,
-            String groupPath,
+            GroupRequests requests,
             int maxMessages,
             String parameters,
             int onlyPartition,
             PartitionOwners owners,
-            Request createGroup,
+            @Nullable Request createGroup,
             WorkerListener listener) {
-        this.context = context;
-        this.groupPath = groupPath;
-        this.requests = new GroupRequests(context, groupPath, owners);
+        this.context = requests.client;
+        this.groupPath = requests.groupPath;
+        this.requests = requests;
         this.maxMessages = maxMessages;
         this.parameters = "&max_messages=" + maxMessages + parameters
                 + (onlyPartition == ANY_PARTITION ? "" : "&partition_id=" + onlyPartition);
@@ -185,7 +184,8 @@ final class ClaimFetcher {
         try {
             answer = context.sendToOwner(request, owner, WAIT);
         } catch (ServerRefused e) {
-            if (!mayCreate
+            if (createGroup == null
+                    || !mayCreate
                     || !e.code().startsWith("consumer_group_")
                     || e.status() != HttpURLConnection.HTTP_NOT_FOUND) {
                 throw e;

@@ -21,6 +21,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
@@ -29,7 +30,9 @@ final class ClientContext {
     static final System.Logger LOG = System.getLogger("io.keptlog.client");
     private static final int WARNINGS_LOGGED_MAX = 100;
     private static final Transport.Advice ADVICE = new Transport.Advice(
-            "Is the server running at this URL?", "Give the client an SSLContext that trusts it.", "Change the URL.");
+            "Is the server running at this URL?",
+            "Give the client an SSLContext that trusts it, or a CA file (--ca-file, keptlog.client.ca-file).",
+            "Change the URL.");
 
     private final Transport transport;
     private final Duration requestTimeout;
@@ -46,7 +49,7 @@ final class ClientContext {
 
     ClientContext(
             List<URI> urls,
-            @Nullable SSLContext tls,
+            @Nullable Supplier<SSLContext> tls,
             Authenticator authenticator,
             Duration requestTimeout,
             Duration retryTimeout,

@@ -20,11 +20,13 @@ final class GroupRequests {
 
     final ClientContext client;
     final String groupPath;
+    final OutageNotifier outage;
     private final PartitionOwners owners;
     private volatile boolean clientIsBusy;
     private volatile long keepsUpUntilNanos = System.nanoTime();
 
-    GroupRequests(ClientContext client, String groupPath, PartitionOwners owners) {
+    GroupRequests(ClientContext client, String groupPath, PartitionOwners owners, OutageNotifier outage) {
+        this.outage = outage;
         this.client = client;
         this.groupPath = groupPath;
         this.owners = owners;

@@ -8,7 +8,6 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Supplier;
@@ -66,7 +65,7 @@ public final class KeptlogClient implements AutoCloseable {
     public static final class Builder {
         private List<URI> urls = List.of(URI.create("http://127.0.0.1:3000"));
         private @Nullable Supplier<Authenticator> authenticator;
-        private @Nullable SSLContext sslContext;
+        private @Nullable Supplier<SSLContext> sslContext;
         private Duration requestTimeout = Duration.ofSeconds(30);
         private Duration retryTimeout = Duration.ofSeconds(60);
 
@@ -116,14 +115,27 @@ public final class KeptlogClient implements AutoCloseable {
 
         /** Logs in with a password, and again whenever the session is about to expire or has ended. */
         public Builder password(String username, String password) {
-            Map<String, String> login = Map.of("username", username, "password", password);
-            authenticator = () -> new PasswordLogin(login);
+            Objects.requireNonNull(password);
+            return password(username, () -> password);
+        }
+
+        /** Uses a password that changes. The supplier is asked for each login, from any thread. */
+        public Builder password(String username, Supplier<String> password) {
+            Objects.requireNonNull(username);
+            Objects.requireNonNull(password);
+            authenticator = () -> new PasswordLogin(username, password);
             return this;
         }
 
         /** The certificates to trust and to present. The default is that of the Java runtime. */
         public Builder sslContext(SSLContext sslContext) {
-            this.sslContext = sslContext;
+            this.sslContext = sslContext == null ? null : () -> sslContext;
+            return this;
+        }
+
+        /** Uses certificates that change. The supplier is asked for each new connection, from any thread, so it should be quick. */
+        public Builder sslContext(Supplier<SSLContext> sslContext) {
+            this.sslContext = Objects.requireNonNull(sslContext);
             return this;
         }
 

@@ -23,7 +23,7 @@ public class KeptlogException extends RuntimeException {
     static KeptlogException of(IOException failure) {
         if (failure instanceof ServerRefused refused) {
             return new KeptlogException(
-                    refused.code().isEmpty() ? "http_error" : refused.code(),
+                    refused.code().isEmpty() ? ServerRefused.PROXY_ERROR : refused.code(),
                     refused.status(),
                     refused.getMessage(),
                     null);

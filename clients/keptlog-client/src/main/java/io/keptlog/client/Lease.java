@@ -114,7 +114,7 @@ final class Lease implements AutoCloseable {
             outage.succeeded();
             extendAfter(intervalMillis);
         } catch (IOException e) {
-            if (Worker.isFinal(e)) {
+            if (outage.isFinal(e)) {
                 end(State.LOST);
             } else if (isNeeded()) {
                 outage.failed(e);

@@ -9,8 +9,10 @@ import java.net.HttpURLConnection;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
@@ -24,15 +26,26 @@ final class PasswordLogin implements Authenticator {
 
     private static final long RENEW_MAX_SECONDS = 1_800;
 
-    private final Map<String, String> credentials;
+    /** The server locks a user out after ten wrong passwords in a minute, so the client then tries one only now and then. */
+    private static final int WRONG_IN_A_ROW = 3;
+
+    private static final Duration WRONG_PAUSE = Duration.ofSeconds(12);
+
+    private final String username;
+    private final Supplier<String> password;
     private final ReentrantLock loggingIn = new ReentrantLock();
     private volatile @Nullable Session session;
+    /** Guarded by {@link #loggingIn}. */
+    private @Nullable WrongPassword wrong;
+
+    private record WrongPassword(String password, int tries, long triedNanos, Answer refusal) {}
 
     /** @param refusal the response to a login that failed */
     private record Session(String header, long renewNanos, @Nullable Answer refusal) {}
 
-    PasswordLogin(Map<String, String> credentials) {
-        this.credentials = credentials;
+    PasswordLogin(String username, Supplier<String> password) {
+        this.username = username;
+        this.password = password;
     }
 
     @Override
@@ -58,7 +71,7 @@ final class PasswordLogin implements Authenticator {
             if (latest != null && !latest.equals(outdated)) {
                 return latest;
             }
-            Answer answer = server.exchange(Request.json("POST", "/users/login", credentials, timeout), null);
+            Answer answer = logIn(server, timeout);
             if (!answer.isSuccess()) {
                 return new Session("", 0, answer);
             }
@@ -78,8 +91,32 @@ final class PasswordLogin implements Authenticator {
         }
     }
 
+    private Answer logIn(Server server, Duration timeout) throws IOException, InterruptedException {
+        String current = currentPassword();
+        WrongPassword before = wrong != null && wrong.password().equals(current) ? wrong : null;
+        if (before != null
+                && before.tries() >= WRONG_IN_A_ROW
+                && System.nanoTime() - before.triedNanos() < WRONG_PAUSE.toNanos()) {
+            return before.refusal();
+        }
+        Answer answer = server.exchange(
+                Request.json("POST", "/users/login", Map.of("username", username, "password", current), timeout), null);
+        wrong = answer.status() == HttpURLConnection.HTTP_BAD_REQUEST
+                ? new WrongPassword(current, before == null ? 1 : before.tries() + 1, System.nanoTime(), answer)
+                : null;
+        return answer;
+    }
+
+    private String currentPassword() throws IOException {
+        try {
+            return Objects.requireNonNull(password.get());
+        } catch (RuntimeException e) {
+            throw new IOException("the supplier of the password failed with " + e, e);
+        }
+    }
+
     @Override
     public String origin() {
-        return "The user was " + credentials.get("username") + ".";
+        return "The user was " + username + ".";
     }
 }

@@ -5,9 +5,10 @@ import io.keptlog.client.internal.Answer;
 import io.keptlog.client.internal.Authenticator;
 import io.keptlog.client.internal.Request;
 import java.io.IOException;
+import java.net.HttpURLConnection;
 import java.util.function.Supplier;
 
-/** Sends the application's token with each request. */
+/** Sends the application's token with each request, and once more if it was replaced while the request was under way. */
 record TokenLogin(Supplier<String> token) implements Authenticator {
     /** A token from a file often has a line end or a byte order mark. The JDK would quote a bad one in its error. */
     static String checked(String token) {
@@ -20,13 +21,18 @@ record TokenLogin(Supplier<String> token) implements Authenticator {
 
     @Override
     public Answer send(Request request, Server server) throws IOException, InterruptedException {
-        String current;
+        String used = header();
+        Answer answer = server.exchange(request, used);
+        String latest = answer.status() == HttpURLConnection.HTTP_UNAUTHORIZED ? header() : used;
+        return latest.equals(used) ? answer : server.exchange(request, latest);
+    }
+
+    private String header() throws LoginFailed {
         try {
-            current = checked(token.get());
+            return "Bearer " + checked(token.get());
         } catch (RuntimeException e) {
             throw new LoginFailed(new IOException("the supplier of the token failed with " + e, e));
         }
-        return server.exchange(request, "Bearer " + current);
     }
 
     @Override

@@ -3,10 +3,8 @@ package io.keptlog.client;
 
 import io.keptlog.client.internal.Backoff;
 import io.keptlog.client.internal.Request;
-import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.lang.System.Logger.Level;
-import java.net.HttpURLConnection;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Objects;
@@ -23,6 +21,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,8 +30,10 @@ import org.jspecify.annotations.Nullable;
  * parallel: by default, everything but the events of one key. A group that does not exist at the start is created.
  * <p>While events take only a few milliseconds, the worker claims several at once and its threads share them. It gives back those that it has not
  * started after 100 ms, and a crash does not count as their delivery. {@link Builder#maxMessages} turns this off.
- * <p>An event whose lease has run out may have killed its last worker, so it runs alone: the other threads wait until it is done.
- * <p>A worker outlasts restarts and failovers. Its threads keep the JVM alive until it is closed. Thread-safe.
+ * <p>An event whose lease has run out may have killed its last worker, so it runs alone before it would become a dead letter, or if it keeps
+ * coming back. A busy worker leaves it to an idle one first.
+ * <p>A worker outlasts restarts and failovers, and once it has run, a minute of refused credentials or missing permissions.
+ * Its threads keep the JVM alive until it is closed. Thread-safe.
  */
 public final class Worker implements AutoCloseable {
     /** For the calls that give events back after the shutdown timeout. */
@@ -73,7 +74,7 @@ public final class Worker implements AutoCloseable {
         context = settings.context;
         groupPath = settings.groupPath;
         listener = settings.listener;
-        outage = new OutageNotifier(listener, this::stopForBug);
+        outage = new OutageNotifier(listener, this::stopForBug, settings.nanoClock);
         handlerTimeout = settings.handlerTimeout;
         shutdownTimeout = settings.shutdownTimeout;
         int maxMessages = Objects.requireNonNullElse(settings.maxMessages, inBatches ? BATCH_EVENTS : 1);
@@ -88,7 +89,13 @@ public final class Worker implements AutoCloseable {
         var owners = new PartitionOwners(context, settings.topicPath);
         owners.askEarly();
         claims = new ClaimFetcher(
-                context, groupPath, maxMessages, settings.lease, settings.partition, owners, createGroup, listener);
+                new GroupRequests(context, groupPath, owners, outage),
+                maxMessages,
+                settings.lease,
+                settings.partition,
+                owners,
+                settings.createsGroup ? createGroup : null,
+                listener);
         sharing = new WorkSharing(claims::isSharing);
         idle = new IdleThreads(context, claims, gate::mayStart, listener::onIdle);
         threads = settings.threadFactory == null
@@ -109,15 +116,6 @@ public final class Worker implements AutoCloseable {
                 new NamedThreads("keptlog-lease-" + settings.group, true),
                 new ThreadPoolExecutor.DiscardPolicy());
         timer.setRemoveOnCancelPolicy(true);
-    }
-
-    /** Whether the server will refuse the same request again, however long the worker waits. */
-    static boolean isFinal(IOException failure) {
-        return failure instanceof ServerRefused refused
-                && refused.status() < HttpURLConnection.HTTP_INTERNAL_ERROR
-                && !refused.isTransient()
-                // A proxy may answer 404 while it has no server.
-                && !refused.code().isEmpty();
     }
 
     private void run() {
@@ -186,7 +184,7 @@ public final class Worker implements AutoCloseable {
         } catch (IOException e) {
             prefetchSizer.reset();
             gate.endExclusive();
-            if (isFinal(e)) {
+            if (outage.isFinal(e)) {
                 stopFor(KeptlogException.of(e));
             } else {
                 outage.failed(e);
@@ -239,7 +237,12 @@ public final class Worker implements AutoCloseable {
     private boolean deliver(Claim claim, Lease lease) throws InterruptedException {
         var delivery = new Delivery(claim, lease, inBatches);
         long startNanos = System.nanoTime();
-        if (gate.beginHandling(claim.followsExpiredLease)) {
+        WorkerGate.Admission admission = gate.beginHandling(claim.risk, claim.events.get(0));
+        if (admission.busyFor() != null) {
+            claim.leaveToIdleWorker(admission.busyFor());
+            return false;
+        }
+        if (admission.isAllowed()) {
             try {
                 delivery.handle(handler, handlerTimeout, gate::mayStart);
             } finally {
@@ -255,7 +258,8 @@ public final class Worker implements AutoCloseable {
     }
 
     private @Nullable Done work(SharedClaim shared) throws InterruptedException {
-        boolean allowed = gate.beginHandling(false);
+        boolean allowed =
+                gate.beginHandling(CrashRisk.NONE, shared.claim.events.get(0)).isAllowed();
         try {
             boolean last = shared.work(handler, handlerTimeout, () -> allowed && gate.mayStart(), gate::endHandling);
             return last ? new Done(shared.claim, shared.lease) : null;
@@ -373,6 +377,8 @@ public final class Worker implements AutoCloseable {
         private final String groupPath;
         private final String group;
         private int concurrency = 1;
+        private boolean createsGroup = true;
+        private LongSupplier nanoClock = System::nanoTime;
         private @Nullable Integer maxMessages;
         private @Nullable ThreadFactory threadFactory;
         private String lease = "";
@@ -416,6 +422,21 @@ public final class Worker implements AutoCloseable {
         /** Options such as {@code start}, in case the worker has to create its group. That then needs {@code manage_topic}. */
         public Builder groupOptions(Map<String, String> options) {
             groupOptions = Map.copyOf(options);
+            return this;
+        }
+
+        /**
+         * Whether to create the group if it is missing at the start. Turn it off for a worker that replaces another: if somebody has deleted the
+         * group, a new one would handle the whole topic again. The default is true.
+         */
+        public Builder createGroup(boolean enabled) {
+            createsGroup = enabled;
+            return this;
+        }
+
+        /** Decides how long an outage has lasted. */
+        Builder nanoClock(LongSupplier clock) {
+            nanoClock = clock;
             return this;
         }
 

@@ -2,16 +2,16 @@
 package io.keptlog.client;
 
 import java.time.Duration;
-import java.util.HashSet;
-import java.util.Set;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides when a worker's threads may claim and handle events. None may while the worker is paused or stopped. An event whose lease has expired
- * runs exclusively, because it may have crashed its previous worker and must not fail other events with it again. Thread-safe.
+ * Decides when a worker's threads may claim and handle events. None may while the worker is paused or stopped. An event runs exclusively if its
+ * {@link CrashRisk} demands that. Thread-safe.
  */
 final class WorkerGate {
     /** How long an exclusive thread waits for the other threads' requests, which a stalled partition may block for minutes. */
@@ -28,7 +28,14 @@ final class WorkerGate {
     /** Threads that are between the start of a claim and its last reply. */
     private int active;
     /** Those of them that may call the handler. */
-    private final Set<Thread> handling = new HashSet<>();
+    private final Map<Thread, Handler> handling = new HashMap<>();
+
+    private final IsolationWaits waits = new IsolationWaits(System.nanoTime());
+
+    private record Handler(CrashRisk risk, long sinceNanos) {}
+
+    /** @param busyFor not null if the claim must run alone, and should be given back for this long because other handlers run */
+    record Admission(boolean isAllowed, @Nullable Duration busyFor) {}
 
     /** Waits until this thread may claim. Unless it returns false, because the worker has stopped, {@link #end} must follow. */
     boolean begin() throws InterruptedException {
@@ -56,38 +63,62 @@ final class WorkerGate {
     }
 
     /**
-     * Returns whether this thread may handle its claim; then {@link #endHandling} must follow. If the claim must run alone, it first waits until
+     * Returns whether this thread may handle its claim; then {@link #endHandling} must follow. If the claim must run alone, it may first wait until
      * the other threads hold no events.
      */
-    boolean beginHandling(boolean mustRunAlone) throws InterruptedException {
-        if (!mustRunAlone) {
-            endExclusive();
-        }
+    Admission beginHandling(CrashRisk risk, Event first) throws InterruptedException {
         lock.lock();
         try {
-            if (mustRunAlone && mayStart()) {
-                awaitTheOthers();
+            if (!mustRunAlone(risk)) {
+                endExclusive();
+            } else if (mayStart()) {
+                var job = new IsolationWaits.Key(first.partition(), first.offset(), first.deliveryCount());
+                if (!becomeExclusive(job)) {
+                    endExclusive();
+                    return new Admission(false, waits.delay(job, System.nanoTime()));
+                }
+                waits.started(job);
             }
             boolean allowed = mayStart();
             if (allowed) {
-                handling.add(Thread.currentThread());
+                handling.put(Thread.currentThread(), new Handler(risk, System.nanoTime()));
             }
-            return allowed;
+            return new Admission(allowed, null);
         } finally {
             lock.unlock();
         }
     }
 
-    private void awaitTheOthers() throws InterruptedException {
+    private boolean mustRunAlone(CrashRisk risk) {
+        return risk == CrashRisk.ISOLATED
+                || (risk != CrashRisk.NONE
+                        && !handling.values().stream().allMatch(other -> risk.mayRunBeside(other.risk())));
+    }
+
+    /** Returns false if other handlers still run. */
+    private boolean becomeExclusive(IsolationWaits.Key job) throws InterruptedException {
+        long nowNanos = System.nanoTime();
+        long busyNanos = handling.values().stream()
+                .mapToLong(other -> nowNanos - other.sinceNanos())
+                .max()
+                .orElse(0);
+        long waitNanos = waits.waitNanos(job, busyNanos, nowNanos);
+        if (!handling.isEmpty() && waitNanos == 0) {
+            return false;
+        }
         long leftNanos = exclusive == null ? REQUESTS_MAX.toNanos() : 0;
         exclusive = Thread.currentThread();
-        // At its timeout a handler is abandoned, which limits this wait.
-        while (!handling.isEmpty() && mayStart()) {
-            fewerBusy.await();
+        while (!handling.isEmpty() && mayStart() && waitNanos > 0) {
+            waitNanos = fewerBusy.awaitNanos(waitNanos);
+        }
+        if (!handling.isEmpty()) {
+            waits.waitFailed(System.nanoTime());
+            return false;
         }
         while (active > 1 && mayStart() && leftNanos > 0) {
             leftNanos = fewerBusy.awaitNanos(leftNanos);
         }
+        return true;
     }
 
     void endHandling() {

@@ -37,12 +37,20 @@ public interface WorkerListener {
                 Level.WARNING, "Cannot claim events or extend their leases, and retrying: " + why.getMessage());
     }
 
+    /** An outage has another cause now, or has lasted for another minute. */
+    default void onOutageContinues(KeptlogException why) {
+        ClientContext.LOG.log(Level.WARNING, "The worker is still retrying: " + why.getMessage());
+    }
+
     /** Claims or extensions work again after an outage. */
     default void onRecovery() {
         ClientContext.LOG.log(Level.INFO, "Claiming events again.");
     }
 
-    /** The server refuses this worker for good, for example for lack of a permission, so the worker stops. */
+    /**
+     * The server refuses this worker for good, so it stops. Once a worker has run, refused credentials and missing permissions are an outage
+     * for a minute first.
+     */
     default void onFatal(KeptlogException why) {
         ClientContext.LOG.log(Level.ERROR, "The worker stops: " + why.getMessage());
     }

@@ -3,6 +3,7 @@ package io.keptlog.client.internal;
 
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.http.HttpConnectTimeoutException;
 import java.net.http.HttpTimeoutException;
 import java.time.Duration;
@@ -10,8 +11,10 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashSet;
 import java.util.Iterator;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 import org.apache.hc.core5.http.HttpStatus;
 import org.jspecify.annotations.Nullable;
@@ -22,12 +25,15 @@ import org.jspecify.annotations.Nullable;
  */
 final class ConnectionPool implements AutoCloseable {
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(10);
+    /** The addresses of a name share the time to connect, but each gets this much while it lasts. */
+    private static final Duration CONNECT_MIN = Duration.ofSeconds(3);
     /** Keeps differences of System.nanoTime from overflowing. */
     private static final Duration TIMEOUT_MAX = Duration.ofDays(36_500);
 
-    private final @Nullable SSLContext tls;
+    private final @Nullable Supplier<SSLContext> tls;
     private final long idleNanos;
     private final NameLookups names;
+    private final FailedAddresses failed = new FailedAddresses();
     private final Set<Entry> all = new HashSet<>();
     /** The most recently used comes first, so that spare ones expire. */
     private final Deque<Entry> idle = new ArrayDeque<>();
@@ -38,20 +44,24 @@ final class ConnectionPool implements AutoCloseable {
 
     private static final class Entry {
         final HttpConnection connection;
+        final InetSocketAddress address;
+        final List<InetSocketAddress> ofItsName;
         long deadlineNanos;
         volatile boolean overdue;
 
-        Entry(HttpConnection connection) {
+        Entry(HttpConnection connection, InetSocketAddress address, List<InetSocketAddress> ofItsName) {
+            this.address = address;
+            this.ofItsName = ofItsName;
             this.connection = connection;
         }
     }
 
     /** @param tls null for that of the Java runtime */
-    ConnectionPool(@Nullable SSLContext tls, Duration idleTime) {
-        this(tls, idleTime, new NameLookups(InetAddress::getByName));
+    ConnectionPool(@Nullable Supplier<SSLContext> tls, Duration idleTime) {
+        this(tls, idleTime, new NameLookups(host -> List.of(InetAddress.getAllByName(host))));
     }
 
-    ConnectionPool(@Nullable SSLContext tls, Duration idleTime, NameLookups names) {
+    ConnectionPool(@Nullable Supplier<SSLContext> tls, Duration idleTime, NameLookups names) {
         this.names = names;
         this.tls = tls;
         this.idleNanos = idleTime.toNanos();
@@ -90,9 +100,14 @@ final class ConnectionPool implements AutoCloseable {
     private Answer exchange(Entry entry, Request request, @Nullable String authorization, Duration timeout)
             throws IOException, InterruptedException {
         try {
-            return entry.connection.exchange(request, authorization);
+            Answer answer = entry.connection.exchange(request, authorization);
+            if (Transport.UNAVAILABLE.contains(answer.status())) {
+                failed.add(entry.address);
+            }
+            return answer;
         } catch (IOException e) {
             throwIfInterrupted();
+            failed.add(entry.address);
             throw entry.overdue ? new HttpTimeoutException("it took longer than " + text(timeout)) : named(e);
         } finally {
             release(entry);
@@ -101,7 +116,7 @@ final class ConnectionPool implements AutoCloseable {
 
     private @Nullable Entry reuse(Endpoint server, long deadlineNanos) {
         Entry entry = takeIdle(server, deadlineNanos);
-        while (entry != null && entry.connection.isStale()) {
+        while (entry != null && (failed.hasBetter(entry.address, entry.ofItsName) || entry.connection.isStale())) {
             discard(entry);
             entry = takeIdle(server, deadlineNanos);
         }
@@ -120,26 +135,63 @@ final class ConnectionPool implements AutoCloseable {
         return null;
     }
 
+    /** Tries each address of the server's name, or of its proxy's. */
     private Entry connect(Endpoint server, Duration timeout, long deadlineNanos)
             throws IOException, InterruptedException {
-        Entry entry = null;
-        boolean connected = false;
+        long endNanos = System.nanoTime() + timeout.toNanos();
+        InetSocketAddress proxy = server.proxy();
         try {
-            entry = new Entry(new HttpConnection(server));
-            long connectedByNanos = System.nanoTime() + timeout.toNanos();
-            add(entry, connectedByNanos);
-            entry.connection.connect(tls, names, connectedByNanos);
-            closeAt(entry, deadlineNanos);
-            connected = true;
-            return entry;
+            List<InetSocketAddress> addresses = failed.bestFirst(resolve(
+                    proxy != null ? proxy : InetSocketAddress.createUnresolved(server.host(), server.port()),
+                    endNanos));
+            IOException failure = null;
+            for (int i = 0; ; i++) {
+                long leftNanos = endNanos - System.nanoTime();
+                if (failure != null && (i == addresses.size() || leftNanos <= 0)) {
+                    throw failure;
+                }
+                var entry = new Entry(new HttpConnection(server), addresses.get(i), addresses);
+                long shareNanos = Math.max(CONNECT_MIN.toNanos(), leftNanos / (addresses.size() - i));
+                try {
+                    open(entry, proxy != null, Math.min(leftNanos, shareNanos));
+                    closeAt(entry, deadlineNanos);
+                    return entry;
+                } catch (IOException e) {
+                    throwIfInterrupted();
+                    failed.add(entry.address);
+                    // A bad certificate says more than an address at which nobody listens.
+                    if (failure == null || NoReply.isTlsMismatch(e)) {
+                        Duration waited = shareNanos < leftNanos ? Duration.ofNanos(shareNanos) : timeout;
+                        failure = entry.overdue
+                                ? new HttpConnectTimeoutException("connecting took longer than " + text(waited))
+                                : e;
+                    }
+                }
+            }
         } catch (IOException e) {
             throwIfInterrupted();
-            if (entry != null && entry.overdue && !(e instanceof NameLookups.TimedOut)) {
-                throw new HttpConnectTimeoutException("connecting took longer than " + text(timeout));
-            }
             throw NoReply.wasNotSent(e) ? e : new NoReply.NotConnected(named(e));
+        }
+    }
+
+    private List<InetSocketAddress> resolve(InetSocketAddress peer, long deadlineNanos)
+            throws IOException, InterruptedException {
+        if (!peer.isUnresolved()) {
+            return List.of(peer);
+        }
+        return names.addressesOf(peer.getHostString(), deadlineNanos).stream()
+                .map(address -> new InetSocketAddress(address, peer.getPort()))
+                .toList();
+    }
+
+    private void open(Entry entry, boolean isProxy, long timeoutNanos) throws IOException {
+        boolean connected = false;
+        try {
+            add(entry, System.nanoTime() + timeoutNanos);
+            entry.connection.connect(entry.address, isProxy, tls);
+            connected = true;
         } finally {
-            if (entry != null && !connected) {
+            if (!connected) {
                 discard(entry);
             }
         }

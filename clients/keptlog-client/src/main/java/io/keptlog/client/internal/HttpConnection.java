@@ -14,6 +14,8 @@ import java.nio.channels.SocketChannel;
 import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
+import java.util.function.Supplier;
 import javax.net.ssl.SNIHostName;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
@@ -75,25 +77,18 @@ final class HttpConnection {
 
     /**
      * @param tls null for that of the Java runtime
-     * @param deadlineNanos for resolving the name, which {@link #close} does not end
+     * @param isProxy whether the address is that of an HTTP proxy
      */
-    void connect(@Nullable SSLContext tls, NameLookups names, long deadlineNanos)
-            throws IOException, InterruptedException {
-        InetSocketAddress proxy = server.proxy();
+    void connect(InetSocketAddress address, boolean isProxy, @Nullable Supplier<SSLContext> tls) throws IOException {
         channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
-        InetSocketAddress peer =
-                proxy != null ? proxy : InetSocketAddress.createUnresolved(server.host(), server.port());
-        channel.connect(
-                peer.isUnresolved()
-                        ? new InetSocketAddress(names.addressOf(peer.getHostString(), deadlineNanos), peer.getPort())
-                        : peer);
+        channel.connect(address);
         if (server.encrypted()) {
-            if (proxy != null) {
+            if (isProxy) {
                 tunnel();
             }
             http.bind(encrypted(tls));
         } else {
-            beforePath = proxy == null ? server.prefix() : "http://" + server.authority() + server.prefix();
+            beforePath = isProxy ? "http://" + server.authority() + server.prefix() : server.prefix();
             http.bind(channel.socket());
         }
     }
@@ -114,10 +109,12 @@ final class HttpConnection {
         }
     }
 
-    private Socket encrypted(@Nullable SSLContext tls) throws IOException {
+    private Socket encrypted(@Nullable Supplier<SSLContext> tls) throws IOException {
         SSLContext context;
         try {
-            context = tls == null ? SSLContext.getDefault() : tls;
+            context = tls == null ? SSLContext.getDefault() : Objects.requireNonNull(tls.get());
+        } catch (RuntimeException e) {
+            throw new SSLException("the supplier of the SSLContext failed with " + e, e);
         } catch (NoSuchAlgorithmException e) {
             throw new SSLException("this Java runtime has no default SSLContext", e);
         }

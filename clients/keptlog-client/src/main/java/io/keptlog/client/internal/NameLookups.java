@@ -6,6 +6,7 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.net.http.HttpConnectTimeoutException;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
@@ -19,17 +20,17 @@ import java.util.concurrent.TimeoutException;
  */
 final class NameLookups {
     private final Resolver resolver;
-    private final Map<String, Future<InetAddress>> latest = new HashMap<>();
+    private final Map<String, Future<List<InetAddress>>> latest = new HashMap<>();
 
     interface Resolver {
-        InetAddress addressOf(String host) throws UnknownHostException;
+        List<InetAddress> addressesOf(String host) throws UnknownHostException;
     }
 
     NameLookups(Resolver resolver) {
         this.resolver = resolver;
     }
 
-    InetAddress addressOf(String host, long deadlineNanos) throws IOException, InterruptedException {
+    List<InetAddress> addressesOf(String host, long deadlineNanos) throws IOException, InterruptedException {
         try {
             return lookup(host).get(deadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
         } catch (TimeoutException e) {
@@ -39,12 +40,12 @@ final class NameLookups {
         }
     }
 
-    private synchronized Future<InetAddress> lookup(String host) {
-        Future<InetAddress> begun = latest.get(host);
+    private synchronized Future<List<InetAddress>> lookup(String host) {
+        Future<List<InetAddress>> begun = latest.get(host);
         if (begun != null && !begun.isDone()) {
             return begun;
         }
-        var task = new FutureTask<>(() -> resolver.addressOf(host));
+        var task = new FutureTask<>(() -> resolver.addressesOf(host));
         var thread = new Thread(null, task, "keptlog-resolver", 0, false);
         thread.setDaemon(true);
         thread.start();

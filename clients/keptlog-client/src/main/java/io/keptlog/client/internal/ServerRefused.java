@@ -16,6 +16,9 @@ import tools.jackson.databind.JsonNode;
 
 /** An error response with the code and reason from its body. */
 public final class ServerRefused extends IOException {
+    /** The code that applications see for a response that does not come from Keptlog. */
+    public static final String PROXY_ERROR = "http_error";
+
     /** A slow request, too many requests, a proxy without its server, unavailable, timeout, no space. */
     private static final Set<Integer> TRANSIENT = Set.of(408, 429, 502, 503, 504, 507);
 
@@ -80,6 +83,18 @@ public final class ServerRefused extends IOException {
     /** Whether a retry may succeed. After a timeout the messages may already have been stored. */
     public boolean isTransient() {
         return TRANSIENT.contains(status()) && !isCode("partition_fenced");
+    }
+
+    /** Whether Keptlog refuses the credentials, or their user lacks a permission. Another user's claim does not count, because it stays theirs. */
+    public boolean isAccessDenied() {
+        return isAccessDenied(status(), code())
+                && !body.path("field").asString("").equals("claim_id");
+    }
+
+    /** A login with a wrong password gets 400. A proxy's response has no code. */
+    public static boolean isAccessDenied(int status, String code) {
+        boolean denies = status == HttpURLConnection.HTTP_UNAUTHORIZED || status == HttpURLConnection.HTTP_FORBIDDEN;
+        return code.equals("invalid_credentials") || (denies && !code.isEmpty() && !code.equals(PROXY_ERROR));
     }
 
     /** Whether the response rules out that the request has changed anything. A proxy's 408 or 503 does not. */

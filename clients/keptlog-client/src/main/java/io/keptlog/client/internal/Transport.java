@@ -11,6 +11,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
@@ -23,13 +24,13 @@ public final class Transport implements AutoCloseable {
 
     /** By then, a cluster has moved the partitions of a silent broker, and the usual server can reach them. */
     private static final Duration OWNER_TIMEOUT = Duration.ofSeconds(8);
-    /** An owner that has failed gets its requests through the usual server for this time. */
-    private static final Duration AVOIDED = Duration.ofSeconds(30);
+    /** An owner or an address that has failed is avoided for this time, if there is another. */
+    static final Duration AVOIDED = Duration.ofSeconds(30);
 
     /** Less than the time after which the server and common load balancers close an idle connection. */
     private static final Duration IDLE_TIME = Duration.ofSeconds(15);
 
-    private static final Set<Integer> UNAVAILABLE = Set.of(502, 503, 504);
+    static final Set<Integer> UNAVAILABLE = Set.of(502, 503, 504);
 
     private final List<String> bases;
     private final List<Endpoint> endpoints;
@@ -51,7 +52,7 @@ public final class Transport implements AutoCloseable {
      */
     public Transport(
             List<URI> servers,
-            @Nullable SSLContext tls,
+            @Nullable Supplier<SSLContext> tls,
             Authenticator authenticator,
             Consumer<List<String>> warnings,
             Advice advice) {

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+/** What a job has to do with crashes of its worker, and so beside which jobs it may run. */
+enum CrashRisk {
+    NONE,
+    /** A crash would make it a dead letter. */
+    LAST_DELIVERY,
+    /** One of its leases has run out, so it may have killed a worker. More likely, that worker died of something else. */
+    SUSPECT,
+    /** A suspect that is about to become a dead letter, or keeps coming back. */
+    ISOLATED;
+
+    /** The server counts deliveries, and not how many of them ended with their lease. */
+    private static final int SHARED_DELIVERIES_MAX = 3;
+
+    static CrashRisk of(boolean leaseExpired, boolean isLastDelivery, int delivery) {
+        if (!leaseExpired) {
+            return isLastDelivery ? LAST_DELIVERY : NONE;
+        }
+        return isLastDelivery || delivery > SHARED_DELIVERIES_MAX ? ISOLATED : SUSPECT;
+    }
+
+    boolean mayRunBeside(CrashRisk other) {
+        return this != ISOLATED && other != ISOLATED && (this == other || this == NONE || other == NONE);
+    }
+}

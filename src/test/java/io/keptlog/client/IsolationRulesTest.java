@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+
+class IsolationRulesTest {
+    @Test
+    void onlyAJobWithAnExpiredLeaseIsIsolatedForComingBack() {
+        assertThat(CrashRisk.of(true, false, 3).mayRunBeside(CrashRisk.SUSPECT)).isTrue();
+        assertThat(CrashRisk.of(true, false, 4).mayRunBeside(CrashRisk.NONE)).isFalse();
+        assertThat(CrashRisk.of(false, true, 10).mayRunBeside(CrashRisk.NONE)).isTrue();
+    }
+
+    @Test
+    void aWorkerWaitsForALongHandlerAtMostOnce() {
+        var waits = new IsolationWaits(0);
+        var job = new IsolationWaits.Key(0, 0, 2);
+        assertThat(waits.waitNanos(job, 1, 100)).as("at first").isZero();
+        assertThat(waits.waitNanos(job, 11, 110)).as("for the same handler").isZero();
+        assertThat(waits.waitNanos(job, 1, 120)).as("for a new handler").isEqualTo(20);
+        waits.waitFailed(140);
+        assertThat(waits.waitNanos(job, 81, 200)).as("for that one again").isZero();
+        assertThat(waits.waitNanos(job, 1, 300)).as("after its end").isEqualTo(200);
+    }
+}
