@@ -5,6 +5,7 @@ import io.keptlog.cluster.bookies.BookieTls;
 import io.keptlog.cluster.bookies.DiskReserve;
 import io.keptlog.cluster.support.NodeAddress;
 import io.keptlog.cluster.support.NodeLogin;
+import io.keptlog.cluster.support.SlowTimers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -97,9 +98,10 @@ final class BookieTuning {
         conf.setProperty("journalPreAllocSizeMB", 4);
         conf.setMaxBackupJournals(0);
         conf.setIsForceGCAllowWhenNoSpace(true);
-        conf.setGcWaitTime(Duration.ofSeconds(30).toMillis());
-        conf.setMinorCompactionInterval(Duration.ofMinutes(1).toSeconds());
-        conf.setMajorCompactionInterval(Duration.ofMinutes(4).toSeconds());
+        Duration collection = SlowTimers.scaled(Duration.ofSeconds(30));
+        conf.setGcWaitTime(collection.toMillis());
+        conf.setMinorCompactionInterval(collection.multipliedBy(2).toSeconds());
+        conf.setMajorCompactionInterval(collection.multipliedBy(8).toSeconds());
         conf.setIsThrottleByBytes(true);
         conf.setCompactionRateByBytes((int) (32 * MIB));
         // Asks once more for each ledger before it is deleted.
