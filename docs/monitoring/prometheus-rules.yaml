@@ -96,6 +96,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the disk of the data directory is {{ $value | humanizePercentage }} full"
           description: "A full disk refuses writes. keptlog_topic_size_bytes shows the largest topics: give them a message_expiry or a max_topic_size, or enlarge the disk."
+      - alert: KeptlogCertificateExpires
+        expr: keptlog_attention{reason="certificate_expires"}
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: a certificate or its authority expires soon"
+          description: "keptlog status names it, with its end. Replace its files; the server loads them without a restart (docs/reference/server.md)."
+      - alert: KeptlogCertificateInvalid
+        expr: keptlog_attention{reason="certificate_invalid"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: a certificate or its authority has expired or cannot be used"
+          description: "Open connections still work, but new ones can fail, so stop no node. keptlog status names the certificate. Replace its files; the server loads them without a restart (docs/reference/server.md)."
+      - alert: KeptlogCredentialExpires
+        expr: max by (job) (keptlog_attention{reason="credential_expires"})
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: a token or an access key expires within 7 days, or has expired"
+          description: "Run keptlog status as root to see which. Give its programs a new one, and delete the old one."
       - alert: KeptlogAtRiskForLong
         expr: keptlog_at_risk_age_seconds > 10
         for: 1m

@@ -269,6 +269,33 @@ tests:
       - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples: [{labels: '{alertname="KeptlogDiskHeldByConsumer", group="billing"}', value: 1}]
+  - name: KeptlogCertificateExpires
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_attention{job="keptlog", instance="broker-1", reason="certificate_expires"}', values: '_x21 1x40'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogCertificateExpires"}', value: 1}]
+  - name: KeptlogCertificateInvalid
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_attention{job="keptlog", instance="broker-1", reason="certificate_invalid"}', values: '_x21 1x40'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogCertificateInvalid"}', value: 1}]
+  - name: KeptlogCredentialExpires
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_attention{job="keptlog", instance="broker-1", reason="credential_expires"}', values: '_x21 1x40'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogCredentialExpires"}', value: 1}]
   - name: KeptlogAtRiskForLong
     interval: 1m
     input_series:

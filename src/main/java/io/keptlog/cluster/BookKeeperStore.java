@@ -533,8 +533,8 @@ public final class BookKeeperStore implements AutoCloseable {
     }
 
     /** @param findings is asked every second */
-    public void watchDisks(Supplier<List<Finding>> findings) {
-        fitness.watchDisks(findings);
+    public void watchMachine(Supplier<List<Finding>> findings) {
+        fitness.watchMachine(findings);
     }
 
     /** See {@link Brokers#explainOutagesWith}. */

@@ -5,6 +5,7 @@ import com.google.common.hash.HashCode;
 import com.google.common.hash.Hasher;
 import com.google.common.hash.Hashing;
 import io.keptlog.domain.PeriodicTask;
+import io.keptlog.service.status.Certificates;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -22,7 +23,8 @@ import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.boot.io.ApplicationResourceLoader;
-import org.springframework.boot.ssl.SslBundleRegistry;
+import org.springframework.boot.ssl.DefaultSslBundleRegistry;
+import org.springframework.boot.ssl.SslBundle;
 import org.springframework.boot.ssl.pem.PemContent;
 import org.springframework.boot.tomcat.SslConnectorCustomizer;
 import org.springframework.boot.tomcat.servlet.TomcatServletWebServerFactory;
@@ -41,11 +43,18 @@ final class CertificateRenewal implements WebServerFactoryCustomizer<TomcatServl
     private static final Logger LOG = LoggerFactory.getLogger(CertificateRenewal.class);
     private static final Duration CHECK_EVERY = Duration.ofSeconds(2);
 
+    private final UsedBundles used;
     private final List<Watched> watched = new CopyOnWriteArrayList<>();
     private final PeriodicTask task =
             new PeriodicTask("certificate-renewal", CHECK_EVERY, () -> watched.forEach(Watched::check));
 
-    CertificateRenewal(SslProperties properties, SslBundleRegistry bundles, Environment environment) {
+    CertificateRenewal(
+            SslProperties properties,
+            DefaultSslBundleRegistry bundles,
+            Certificates certificates,
+            Environment environment) {
+        used = new UsedBundles(bundles, certificates);
+        used.followAll(Binder.get(environment));
         properties.getBundle().getPem().forEach((name, pem) -> {
             if (isWanted(environment, "pem", name)) {
                 watch(
@@ -86,7 +95,9 @@ final class CertificateRenewal implements WebServerFactoryCustomizer<TomcatServl
                     "server.ssl",
                     () -> {
                         requireMatchingKey(ssl);
-                        tomcat.update(null, WebServerSslBundle.get(ssl));
+                        SslBundle renewed = WebServerSslBundle.get(ssl);
+                        tomcat.update(null, renewed);
+                        used.loaded("server.ssl", () -> renewed);
                     },
                     ssl.getCertificate(),
                     ssl.getCertificatePrivateKey(),

@@ -14,6 +14,7 @@ import io.keptlog.cluster.node.Node;
 import io.keptlog.cluster.node.NodeSettings;
 import io.keptlog.cluster.support.NodeAddress;
 import io.keptlog.domain.ErrorCode;
+import io.keptlog.domain.Fitness;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PeriodicTask;
 import io.keptlog.domain.QuorumPolicy;
@@ -21,6 +22,7 @@ import io.keptlog.domain.StartRetry;
 import io.keptlog.metrics.ClusterMeters;
 import io.keptlog.metrics.ServiceMeters;
 import io.keptlog.service.FormatGate;
+import io.keptlog.service.status.Certificates;
 import io.keptlog.service.status.RedundancyService;
 import io.keptlog.storage.AllBrokers;
 import io.keptlog.storage.ArchivedCluster;
@@ -38,6 +40,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.annotation.Qualifier;
 import org.springframework.boot.ssl.SslBundles;
@@ -62,6 +65,7 @@ public class ClusterConfiguration {
             KeptlogProperties properties,
             Environment environment,
             SslBundles bundles,
+            Certificates certificates,
             @Qualifier("instantSource") InstantSource clock,
             Optional<Node> node) {
         RepeatedWarnings.limit();
@@ -82,10 +86,17 @@ public class ClusterConfiguration {
         };
         // A node has reached its ZooKeeper already, so the address cannot be wrong.
         BookKeeperStore store = node.isPresent() ? StartRetry.get(join, ErrorCode.SYNC_FAILED) : join.get();
-        node.ifPresent(own -> {
-            store.explainOutagesWith(own::outage);
-            store.watchDisks(own::diskFindings);
-        });
+        certificates.joinCluster((node.isPresent() ? "Node " : "Broker ") + settings.brokerName(), store.allBrokers());
+        store.explainOutagesWith(
+                () -> Stream.concat(certificates.whyInvalid(UsedBundles.OF_CLUSTER), node.map(Node::outage).stream())
+                        .reduce((one, next) -> one + " " + next)
+                        .orElse(null));
+        store.watchMachine(() -> Stream.concat(
+                        node.stream().flatMap(own -> own.diskFindings().stream()),
+                        certificates
+                                .whyInvalid(UsedBundles.OF_CLUSTER)
+                                .map(text -> new Fitness.Finding(Fitness.Cause.CERTIFICATE_INVALID, text)))
+                .toList());
         return store;
     }
 

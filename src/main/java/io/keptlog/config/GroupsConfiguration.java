@@ -53,6 +53,7 @@ import org.springframework.context.annotation.Import;
     ServerAttention.class,
     UserAttention.class,
     AttentionService.class,
+    ExpiryConfiguration.class,
     WorkersConfiguration.class
 })
 class GroupsConfiguration {
@@ -100,7 +101,7 @@ class GroupsConfiguration {
     @Bean
     PeriodicTask usageGauges(
             UsageSurvey survey,
-            ServerAttention server,
+            AttentionService server,
             JobDurations durations,
             Optional<DataDirectory> data,
             MeterRegistry registry) {

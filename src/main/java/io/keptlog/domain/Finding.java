@@ -27,6 +27,8 @@ public record Finding(Reason reason, Severity severity, String text, @Nullable S
         DEFINITIONS_WARNING,
         SENDER_STOPPED,
         CREDENTIAL_EXPIRES,
+        CERTIFICATE_EXPIRES,
+        CERTIFICATE_INVALID,
         NO_OWNER,
         ZOOKEEPER_DOWN,
         NO_SPARE_BOOKIE,

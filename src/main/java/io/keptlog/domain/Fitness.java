@@ -42,6 +42,8 @@ public record Fitness(List<Finding> findings) {
         /** Its broker does not use that disk, and deleting is the cure. */
         DISK_LOW("disk"),
         DISK_SLOW("disk"),
+        /** Its open connections still work, and the others may have the same fault. */
+        CERTIFICATE_INVALID("certificate"),
         PEER_SILENT("network"),
         /** Most of the others cannot call it. It can still pass requests on to them. */
         UNREACHABLE("network", Duty.OWN),

@@ -15,6 +15,7 @@ import io.keptlog.metrics.ArchiveMeters;
 import io.keptlog.metrics.AtRiskGauges;
 import io.keptlog.metrics.AttentionGauge;
 import io.keptlog.metrics.ClusterMeters;
+import io.keptlog.metrics.ExpiryGauge;
 import io.keptlog.metrics.IdempotencyMeters;
 import io.keptlog.metrics.JobDurations;
 import io.keptlog.metrics.LogMeters;
@@ -25,6 +26,7 @@ import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -99,6 +101,7 @@ final class MetricsPage {
         new AtRiskGauges(registry).show(List.of(new AtRiskGauges.Source(Samples.of(PartitionRef.class), () -> atRisk)));
         var unused = new IdempotencyMeters(registry, () -> 0, () -> 0, () -> 0, OptionalLong::empty);
         new UsageMeters(registry).showDisk(0, 0);
+        ExpiryGauge.watch(registry, "certificate", Optional::empty);
     }
 
     private static void ofCluster(PrometheusMeterRegistry registry) {

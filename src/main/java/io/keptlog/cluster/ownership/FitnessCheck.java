@@ -26,7 +26,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The one decision about this broker's {@link Fitness}. It asks the other clocks and looks at the disks every second,
+ * The one decision about this broker's {@link Fitness}. It asks the other clocks and looks at the disks and certificates every second,
  * but compares its own clock at each call. Thread-safe.
  */
 public final class FitnessCheck implements AutoCloseable {
@@ -55,7 +55,7 @@ public final class FitnessCheck implements AutoCloseable {
     /** The last answer of each clock that votes. */
     private final Map<String, Reading> readings = new ConcurrentHashMap<>();
 
-    private volatile Supplier<List<Finding>> disks = List::of;
+    private volatile Supplier<List<Finding>> ofMachine = List::of;
     private volatile List<Finding> ofLastRound = List.of();
 
     /** @param subject begins a sentence about this node or broker */
@@ -71,8 +71,8 @@ public final class FitnessCheck implements AutoCloseable {
         this.subject = subject;
     }
 
-    public void watchDisks(Supplier<List<Finding>> findings) {
-        disks = findings;
+    public void watchMachine(Supplier<List<Finding>> findings) {
+        ofMachine = findings;
     }
 
     /** Call this before {@link #start}, and before the time is first used. */
@@ -114,7 +114,7 @@ public final class FitnessCheck implements AutoCloseable {
 
     void round() {
         askClocks();
-        var found = new ArrayList<>(disks.get());
+        var found = new ArrayList<>(ofMachine.get());
         found.addAll(ofNetwork());
         ofLastRound = List.copyOf(found);
         logChanges();

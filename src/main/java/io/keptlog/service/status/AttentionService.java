@@ -11,6 +11,7 @@ import io.keptlog.service.groups.LagService;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Collects everything that needs attention on a server. Thread-safe. */
@@ -19,6 +20,7 @@ public final class AttentionService {
 
     private final ServerAttention server;
     private final UserAttention users;
+    private final Certificates certificates;
     private final GroupAttention attention;
     private final GroupService groups;
     private final LagService lags;
@@ -26,11 +28,13 @@ public final class AttentionService {
     public AttentionService(
             ServerAttention server,
             UserAttention users,
+            Certificates certificates,
             GroupAttention attention,
             GroupService groups,
             LagService lags) {
         this.server = server;
         this.users = users;
+        this.certificates = certificates;
         this.attention = attention;
         this.groups = groups;
         this.lags = lags;
@@ -39,10 +43,18 @@ public final class AttentionService {
     /** @param group null unless the finding is about one */
     public record Item(Finding finding, @Nullable GroupView group) {}
 
+    /** What this server knows about itself and the users without asking, for the metrics. */
+    public List<Finding> known() {
+        return Stream.of(server.known(), certificates.findings(), users.expiring())
+                .flatMap(List::stream)
+                .toList();
+    }
+
     /** The worst first. Only the groups that this user may read are checked. */
     public List<Item> list(int userId) {
         var items = new ArrayList<Item>();
         server.all().forEach(finding -> items.add(new Item(finding, null)));
+        certificates.allFindings().forEach(finding -> items.add(new Item(finding, null)));
         users.list(userId).forEach(finding -> items.add(new Item(finding, null)));
         List<GroupView> readable = groups.readableBy(userId, GROUPS_MAX + 1);
         GroupAttention.Check check = attention.check();

@@ -7,13 +7,16 @@ import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.Permissions;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.catalog.UserEntry.TokenEntry;
+import io.keptlog.service.Micros;
 import io.keptlog.service.Senders;
 import io.keptlog.service.definitions.ChosenSecrets;
 import io.keptlog.storage.Catalog;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -21,6 +24,10 @@ import java.util.stream.Stream;
 /** Finds what has stopped working, or soon will, because of a user's permissions or credentials. Thread-safe. */
 public final class UserAttention {
     private static final Duration EXPIRY_NOTICE = Duration.ofDays(7);
+
+    /** Nobody has to delete an expired token, unless a definitions file says that it should work. */
+    private static final Duration EXPIRED_TOKEN_SHOWN = Duration.ofDays(1);
+
     private static final int LISTED_MAX = 100;
 
     private final Catalog catalog;
@@ -36,19 +43,28 @@ public final class UserAttention {
         CatalogState state = catalog.state();
         UserEntry caller = state.users().get(userId);
         Permissions held = caller == null ? Permissions.NONE : caller.effectivePermissions();
-        Predicate<TokenEntry> declared = ChosenSecrets.declaredTokens(state.definitions());
         Stream<String> stopped = Senders.stopped(state).stream()
                 .filter(one -> held.on(one.streamId(), one.topicId()).readTopic())
                 .map(UserAttention::ofSender);
-        Stream<String> expiring = state.users().values().stream()
-                .filter(user -> user.active()
-                        && (user.id() == userId
-                                || (held.everywhere().manageUsers()
-                                        && !user.isRoot()
-                                        && held.firstMissing(user.effectivePermissions()) == null)))
-                .flatMap(user -> ofCredentials(user, state, declared));
-        return Stream.concat(findings(Reason.SENDER_STOPPED, stopped), findings(Reason.CREDENTIAL_EXPIRES, expiring))
+        Predicate<UserEntry> visible = user -> user.id() == userId
+                || (held.everywhere().manageUsers()
+                        && !user.isRoot()
+                        && held.firstMissing(user.effectivePermissions()) == null);
+        return Stream.concat(findings(Reason.SENDER_STOPPED, stopped), ofExpiries(visible))
                 .toList();
+    }
+
+    /** About the credentials of all users, so the texts are not for everybody. */
+    List<Finding> expiring() {
+        return ofExpiries(user -> true).toList();
+    }
+
+    /** Until the first credential ends; negative afterwards. */
+    public Optional<Duration> timeLeft() {
+        return credentials(user -> true)
+                .map(Credential::end)
+                .min(Comparator.naturalOrder())
+                .map(end -> Duration.between(clock.instant(), end));
     }
 
     private static Stream<Finding> findings(Reason reason, Stream<String> texts) {
@@ -65,23 +81,37 @@ public final class UserAttention {
                 + " again.";
     }
 
-    /** Other tokens expire because somebody has asked for that. A key only inherits the expiry of a token. */
-    private Stream<String> ofCredentials(UserEntry user, CatalogState state, Predicate<TokenEntry> declared) {
-        return Stream.concat(
-                user.accessKeys().values().stream()
-                        .filter(key -> state.streams().containsKey(key.streamId()))
-                        .flatMap(key -> ofExpiry("access key", user, key.name(), key.expiryAtMicros())),
-                user.tokens().values().stream()
-                        .filter(declared)
-                        .flatMap(token -> ofExpiry("token", user, token.name(), token.expiryAtMicros())));
+    private record Credential(String kind, UserEntry user, String name, long endMicros) {
+        Instant end() {
+            return Instant.ofEpochSecond(TimeUnit.MICROSECONDS.toSeconds(endMicros));
+        }
     }
 
-    private Stream<String> ofExpiry(String kind, UserEntry user, String name, long atMicros) {
+    /** Those that have an end. */
+    private Stream<Credential> credentials(Predicate<UserEntry> users) {
+        CatalogState state = catalog.state();
+        long longAgo = Micros.now(clock) - TimeUnit.MICROSECONDS.convert(EXPIRED_TOKEN_SHOWN);
+        Predicate<TokenEntry> declared = ChosenSecrets.declaredTokens(state.definitions());
+        return state.users().values().stream()
+                .filter(user -> user.active() && users.test(user))
+                .flatMap(user -> Stream.concat(
+                        user.accessKeys().values().stream()
+                                .filter(key -> state.streams().containsKey(key.streamId()))
+                                .map(key -> new Credential("access key", user, key.name(), key.expiryAtMicros())),
+                        user.tokens().values().stream()
+                                .filter(token -> !token.isExpired(longAgo) || declared.test(token))
+                                .map(token -> new Credential("token", user, token.name(), token.expiryAtMicros()))))
+                .filter(one -> one.endMicros >= 0);
+    }
+
+    private Stream<Finding> ofExpiries(Predicate<UserEntry> users) {
         Instant now = clock.instant();
-        Instant at = Instant.ofEpochSecond(TimeUnit.MICROSECONDS.toSeconds(atMicros));
-        return atMicros < 0 || at.isAfter(now.plus(EXPIRY_NOTICE))
-                ? Stream.empty()
-                : Stream.of("The " + kind + " " + user.username() + "/" + name
-                        + (at.isAfter(now) ? " expires at " : " expired at ") + at + ". Renew or delete it.");
+        return findings(
+                Reason.CREDENTIAL_EXPIRES,
+                credentials(users)
+                        .filter(one -> !one.end().isAfter(now.plus(EXPIRY_NOTICE)))
+                        .map(one -> "The " + one.kind + " " + one.user.username() + "/" + one.name
+                                + (one.end().isAfter(now) ? " expires at " : " expired at ") + one.end()
+                                + ". Renew or delete it."));
     }
 }
