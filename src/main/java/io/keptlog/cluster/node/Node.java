@@ -23,10 +23,12 @@ import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.security.Security;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.Future;
@@ -51,6 +53,7 @@ public final class Node implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Node.class);
     private static final Duration WATCH_EVERY = Duration.ofSeconds(1);
     private static final Duration LOOK_EVERY = Duration.ofMillis(100);
+    private static final Duration SLOW_DISKS_ANSWER = Duration.ofSeconds(1);
     private static final Duration COMMAND_WAIT = Duration.ofSeconds(15);
 
     /** From the beginning of its stop, a node serves other stopping brokers for so long. */
@@ -163,7 +166,7 @@ public final class Node implements AutoCloseable {
      * @throws KeptlogException QUORUM_UNAVAILABLE, with the problem of each node
      */
     public static void requireMajority(List<NodeAddress> nodes, NodeLogin login) {
-        var outsider = new NodeState("", NodeAddress.text(nodes), null, false, 0, Phase.WAITING, null);
+        var outsider = new NodeState("", NodeAddress.text(nodes), null, false, 0, Phase.WAITING, null, null);
         try (var client = new StatusClient(nodes, login)) {
             // The first request of a JVM is slow, and the nodes may be starting.
             var deadline = Deadline.in(COMMAND_WAIT);
@@ -270,7 +273,8 @@ public final class Node implements AutoCloseable {
                 EmbeddedZooKeeper.hasVoted(directory),
                 zxidAtStart,
                 phase,
-                repair);
+                repair,
+                disks.slowDisk().orElse(null));
     }
 
     private void awaitTurn() throws Exception {
@@ -351,7 +355,8 @@ public final class Node implements AutoCloseable {
     }
 
     private String whyNoQuorum() {
-        String problems = StartRules.problems(others.askAll(state()));
+        String problems = StartRules.problems(others.askAll(state()))
+                + disks.slowDisk().map(text -> " " + text).orElse("");
         return "This node is not connected to a majority of the cluster, which is " + settings.majority() + " of its "
                 + settings.nodes().size() + " nodes."
                 + (problems.isEmpty()
@@ -414,6 +419,20 @@ public final class Node implements AutoCloseable {
     /** Looks at the disks, but does not write to them. */
     public List<Finding> diskFindings() {
         return disks.findings();
+    }
+
+    /** Asks the listed nodes, and returns the findings by node. A disk that hangs takes its node out of ZooKeeper, but not off its status port. */
+    public Map<String, String> slowDisks() {
+        NodeState own = state();
+        var states = new ArrayList<>(StartRules.agreeing(others.askAll(own, SLOW_DISKS_ANSWER)));
+        states.add(own);
+        var found = new TreeMap<String, String>();
+        for (NodeState node : states) {
+            if (node.slowDisk() != null) {
+                found.put(node.node(), node.slowDisk());
+            }
+        }
+        return found;
     }
 
     /** Why this node has no quorum, as of a few seconds ago; null if it has one. */

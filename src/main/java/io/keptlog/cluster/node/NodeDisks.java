@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /** Finds out whether a node's disks are too full or too slow to take the load of a lost node. Thread-safe. */
@@ -58,13 +59,17 @@ final class NodeDisks {
                                 + "other programs' files, or enlarge the disk; the node needs no restart."));
             }
         }
-        if (dataSyncs.isSlow() || journalSyncs.isSlow()) {
-            Path directory = dataSyncs.isSlow() ? settings.dataDir() : settings.journalDir();
-            found.add(new Finding(
-                    Cause.DISK_SLOW,
-                    "The disk of node " + settings.self() + " at " + directory + " takes more than " + slow.toMillis()
-                            + " ms for a sync. Check that disk, and what else uses it."));
-        }
+        slowDisk().ifPresent(text -> found.add(new Finding(Cause.DISK_SLOW, text)));
         return found;
+    }
+
+    /** Does not touch the disks. */
+    Optional<String> slowDisk() {
+        if (!dataSyncs.isSlow() && !journalSyncs.isSlow()) {
+            return Optional.empty();
+        }
+        Path directory = dataSyncs.isSlow() ? settings.dataDir() : settings.journalDir();
+        return Optional.of("The disk of node " + settings.self() + " at " + directory + " takes more than "
+                + slow.toMillis() + " ms for a sync. Check that disk, and what else uses it.");
     }
 }

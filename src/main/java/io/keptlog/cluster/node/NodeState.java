@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
  * @param hasVoted whether its disk has the state of a ZooKeeper server
  * @param zxid the last {@link Heartbeat} on its disk when it started
  * @param repair of its ZooKeeper log; null if there was none, and from when it has joined
+ * @param slowDisk the finding about a disk that is slow or hangs, which its broker may be unable to report
  */
 record NodeState(
         String node,
@@ -18,7 +19,8 @@ record NodeState(
         boolean hasVoted,
         long zxid,
         Phase phase,
-        @Nullable Repair repair) {
+        @Nullable Repair repair,
+        @Nullable String slowDisk) {
     /** The outcome of a {@link LogRepair}. */
     enum Repair {
         /** The node has all that its log still held. */

@@ -45,14 +45,18 @@ final class StatusClient implements AutoCloseable {
     }
 
     Map<NodeAddress, NodeAnswer> askAll(NodeState own) {
+        return askAll(own, ANSWER);
+    }
+
+    Map<NodeAddress, NodeAnswer> askAll(NodeState own, Duration wait) {
         var asked = Maps.toMap(
-                others, node -> CompletableFuture.supplyAsync(() -> ask(node, own), Thread::startVirtualThread));
+                others, node -> CompletableFuture.supplyAsync(() -> ask(node, own, wait), Thread::startVirtualThread));
         return Map.copyOf(Maps.transformValues(asked, CompletableFuture::join));
     }
 
-    private NodeAnswer ask(NodeAddress node, NodeState own) {
+    private NodeAnswer ask(NodeAddress node, NodeState own, Duration wait) {
         try {
-            HttpResponse<String> reply = get(node, Deadline.in(ANSWER));
+            HttpResponse<String> reply = get(node, Deadline.in(wait));
             return switch (reply.statusCode()) {
                 case HttpURLConnection.HTTP_OK ->
                     NodeAnswer.compare(own, node, JsonMapper.shared().readValue(reply.body(), NodeState.class));

@@ -76,16 +76,16 @@ class StartRulesTest {
     private static NodeState state(NodeAddress node, String kind) {
         String name = node.toString();
         return switch (kind) {
-            case "empty" -> new NodeState(name, "list", null, false, 0, WAITING, null);
-            case "old" -> new NodeState(name, "list", "ours", true, 1, WAITING, null);
-            case "new" -> new NodeState(name, "list", "ours", true, 2, WAITING, null);
-            case "electing" -> new NodeState(name, "list", "ours", true, 1, ELECTING, null);
-            case "joined" -> new NodeState(name, "list", "ours", true, 2, JOINED, null);
-            case "foreign" -> new NodeState(name, "list", "theirs", true, 2, JOINED, null);
-            case "otherList" -> new NodeState(name, "others", null, false, 0, WAITING, null);
-            case "recovered" -> new NodeState(name, "list", "ours", true, 1, WAITING, Repair.RECOVERED);
-            case "rewound" -> new NodeState(name, "list", "ours", true, 1, WAITING, Repair.REWOUND);
-            case "rewoundElecting" -> new NodeState(name, "list", "ours", true, 1, ELECTING, Repair.REWOUND);
+            case "empty" -> new NodeState(name, "list", null, false, 0, WAITING, null, null);
+            case "old" -> new NodeState(name, "list", "ours", true, 1, WAITING, null, null);
+            case "new" -> new NodeState(name, "list", "ours", true, 2, WAITING, null, null);
+            case "electing" -> new NodeState(name, "list", "ours", true, 1, ELECTING, null, null);
+            case "joined" -> new NodeState(name, "list", "ours", true, 2, JOINED, null, null);
+            case "foreign" -> new NodeState(name, "list", "theirs", true, 2, JOINED, null, null);
+            case "otherList" -> new NodeState(name, "others", null, false, 0, WAITING, null, null);
+            case "recovered" -> new NodeState(name, "list", "ours", true, 1, WAITING, Repair.RECOVERED, null);
+            case "rewound" -> new NodeState(name, "list", "ours", true, 1, WAITING, Repair.REWOUND, null);
+            case "rewoundElecting" -> new NodeState(name, "list", "ours", true, 1, ELECTING, Repair.REWOUND, null);
             default -> throw new IllegalArgumentException(kind);
         };
     }
