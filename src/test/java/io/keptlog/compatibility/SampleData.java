@@ -5,6 +5,7 @@ import io.keptlog.compatibility.Answers.Exchange;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.ServerProcess;
+import io.keptlog.system.harness.SqsClient;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -51,6 +52,10 @@ final class SampleData {
     void write(ServerProcess server, String name) {
         client = server.client();
         String first = "/streams/" + streams(name);
+        // A later rotation would end the sessions of the first call.
+        if (name.equals("first") && client.get("/signing-key/rotate").status() != 404) {
+            replacedSecrets(server, first);
+        }
         topics(first, name);
         groupsAndOffsets(first + "/topics/all-options");
         groupsAndOffsets(first + "/topics/defaults");
@@ -70,6 +75,19 @@ final class SampleData {
             call("POST", "/streams", "{'name':'%s-letters','options':%s}".formatted(name, streamOptions()));
             new SampleDeadLetters(this, "http://127.0.0.1:" + server.port(), client, first + "-letters").write();
         }
+    }
+
+    /** A rotation ends a session but no access key, and a file cannot bring a revoked password back. */
+    private void replacedSecrets(ServerProcess server, String stream) {
+        askAs("Bearer " + client.session(Client.USERNAME, Client.PASSWORD));
+        SqsClient sqs = SqsClient.of("http://127.0.0.1:" + server.port(), client, stream);
+        ask(Answers.Exchange.SQS, "ListQueues", "{}", Map.of("key", sqs.keyId(), "secret", sqs.secret()));
+        String file = "{'text':'users: {revoked: {password: \\'${OLD}\\'}}','variables':{'OLD':'revoked-password'}}";
+        call("POST", "/definitions", file);
+        call("DELETE", "/users/revoked", "");
+        ask("POST", "/definitions", file, Map.of("Content-Type", "application/json"));
+        askAs(Client.basic("revoked", "revoked-password"));
+        call("POST", "/signing-key/rotate", "");
     }
 
     /** A reader who has seen this message, which a recovery has cut, is told so: the log remembers which start has written what. */
