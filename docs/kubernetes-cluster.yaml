@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# A cluster: three ZooKeeper servers, four bookies and two brokers, each on a machine of its own (docs/reference/separate.md).
+# A cluster: three ZooKeeper servers, four bookies and three brokers, each on a machine of its own (docs/reference/separate.md).
 # docs/kubernetes-nodes.yaml has a cluster of only three pods.
 #
 #   kubectl create namespace keptlog
@@ -292,6 +292,18 @@ spec:
           resources:
             requests: {cpu: "1", memory: 2Gi}
             limits: {memory: 4Gi}
+          # A bookie can give up without exiting. One that does not answer may be replaying its journal, so that does not count.
+          livenessProbe:
+            exec:
+              command:
+                - bash
+                - -uc
+                - |
+                  exec 3<> "/dev/tcp/$POD_IP/8080" || exit 0
+                  printf 'GET /api/v1/bookie/state HTTP/1.0\r\nHost: bookie\r\n\r\n' >&3
+                  ! timeout 3 grep '"shuttingDown" *: *true' <&3
+            periodSeconds: 10
+            timeoutSeconds: 5
           readinessProbe:
             httpGet: {path: /heartbeat, port: admin}
             periodSeconds: 5
@@ -394,7 +406,8 @@ metadata:
   name: broker
 spec:
   serviceName: broker
-  replicas: 2
+  # With two, no majority could tell which of them has a wrong clock.
+  replicas: 3
   selector:
     matchLabels: {app: keptlog}
   # Lets partitions come back before the next broker stops.

@@ -3,20 +3,26 @@ package io.keptlog.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.net.httpserver.HttpServer;
 import io.keptlog.Keptlog;
 import io.keptlog.cluster.LocalCluster;
 import io.keptlog.cluster.support.NodeAddress;
+import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Shell;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.stream.IntStream;
+import org.apache.bookkeeper.server.http.service.BookieStateService.BookieState;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -79,6 +85,36 @@ class KubernetesTest {
             assertThat(outcome.output()).contains("127.0.0.1 answers 503.");
             assertThat(outcome.exitCode()).isOne();
         }
+    }
+
+    @Test
+    void onlyABookieThatHasGivenUpFailsItsLivenessProbe() throws IOException {
+        var state = new BookieState();
+        HttpServer bookie = HttpServer.create(
+                new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0, "/api/v1/bookie/state", exchange -> {
+                    exchange.sendResponseHeaders(200, 0);
+                    JsonMapper.shared().writerWithDefaultPrettyPrinter().writeValue(exchange.getResponseBody(), state);
+                });
+        var probe = new ProcessBuilder(read("docs/kubernetes-cluster.yaml").stream()
+                .filter(manifest -> manifest.at("/metadata/name").asString().equals("bookie"))
+                .flatMap(manifest ->
+                        manifest.findPath("livenessProbe").at("/exec/command").valueStream())
+                .map(word ->
+                        word.asString().replace("8080", "" + bookie.getAddress().getPort()))
+                .toList());
+        probe.environment().put("POD_IP", "127.0.0.1");
+        bookie.start();
+        try {
+            assertThat(Shell.tryRun(probe).exitCode()).isZero();
+            state.setShuttingDown(true);
+            Await.until(
+                    "the probe fails",
+                    Duration.ofMinutes(1),
+                    () -> Shell.tryRun(probe).exitCode() == 1);
+        } finally {
+            bookie.stop(0);
+        }
+        assertThat(Shell.tryRun(probe).exitCode()).as("while it starts").isZero();
     }
 
     /** checks/kubernetes.py tries those of the nodes. */
