@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
+import kombu
 from botocore.exceptions import BotoCoreError, ClientError
 from celery import Celery, signals
 from celery.concurrency import prefork
@@ -149,6 +150,8 @@ class KeptlogConsumer(Consumer):
 app.conf.worker_consumer = KeptlogConsumer
 
 # The rest of this file changes what Celery and kombu 5.7 have no setting for.
+if kombu.VERSION[:2] != (5, 7):
+    sys.exit(f"{__file__} changes internals of kombu 5.7, but {kombu.__version__} is installed. Run: pip install 'kombu~=5.7.0'")
 list_queues, receive = SQS.Channel._update_queue_cache, SQS.Channel._schedule_queue
 read_reply, report_failure = AsyncSQSConnection._on_list_ready, Request.on_failure
 failed_queues: set[str] = set()
