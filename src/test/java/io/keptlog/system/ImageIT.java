@@ -21,7 +21,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Builds the image, which takes minutes, and runs it. Needs a container engine that has the base images. Part of {@code checks/long.sh}. */
+/** Builds the image, which takes minutes, and runs it. Needs a container engine that has the base images or can pull them. Part of {@code checks/long.sh}. */
 @Tag("scale")
 class ImageIT {
     private static final String IMAGE = "keptlog-readme-test";
@@ -41,9 +41,10 @@ class ImageIT {
                 .results()
                 .map(from -> from.group(1))
                 .toList()) {
-            assumeTrue(
-                    Shell.tryRun(engine, "image", "inspect", image).exitCode() == 0,
-                    "skipped: needs the base image, see " + engine + " pull " + image);
+            if (Shell.tryRun(engine, "image", "inspect", image).exitCode() != 0) {
+                var pull = Shell.tryRun(engine, "pull", image);
+                assumeTrue(pull.exitCode() == 0, "skipped: cannot pull the base image " + image + ": " + pull);
+            }
         }
         String address = "127.0.0.1:" + FreePorts.next();
         List<String> lines = PastedCommands.single(Path.of("docs/start.md")).stream()
