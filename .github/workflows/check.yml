@@ -20,7 +20,8 @@ jobs:
     # The checks install Debian's packages, and need root, strace and loop devices.
     container:
       image: debian:13
-      options: --privileged --init --volume /dev:/dev
+      # The tests of memory limits make control groups beside the container's, because one that has processes cannot limit its children.
+      options: --privileged --cgroupns=host --init --volume /dev:/dev
     env:
       LANG: C.UTF-8
     steps:

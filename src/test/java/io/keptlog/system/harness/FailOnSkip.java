@@ -16,7 +16,7 @@ public final class FailOnSkip implements TestExecutionExceptionHandler, Lifecycl
     /** The classes whose assumptions may still fail. */
     private static final Set<String> MAY_SKIP = Set.of(
             // They need something of the kernel that a good machine may lack: IPv6, a file system with holes and a page
-            // cache, control groups 1.
+            // cache, memory control groups.
             "io.keptlog.cluster.bookies.ConfiguredBookiesTest",
             "io.keptlog.cluster.ownership.ForwardingTest",
             "io.keptlog.storage.log.ColdReadsTest",

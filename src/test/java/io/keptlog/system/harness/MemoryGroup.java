@@ -14,16 +14,18 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * A memory control group (version 1) below this process's own one, as a container engine makes it for {@code --memory}. Owns the group:
+ * A memory control group of version 1 or 2, as a container engine makes it for {@code --memory}. Owns the group:
  * {@link #close} removes it, after its processes have ended. Bytes.
  */
 public final class MemoryGroup implements AutoCloseable {
     private static final Duration EMPTY_DEADLINE = Duration.ofSeconds(20);
 
     private final Path directory;
+    private final boolean version2;
 
-    private MemoryGroup(Path directory) {
+    private MemoryGroup(Path directory, boolean version2) {
         this.directory = directory;
+        this.version2 = version2;
     }
 
     /**
@@ -42,17 +44,25 @@ public final class MemoryGroup implements AutoCloseable {
     public static MemoryGroup make(long limitBytes) {
         assumeTrue(Shell.isRoot(), "needs root to make a memory control group");
         Optional<Path> own = own();
-        assumeTrue(own.isPresent(), "needs the memory controller of control groups, version 1");
-        Path directory =
-                own.orElseThrow().resolve("keptlog-" + ProcessHandle.current().pid() + "-" + System.nanoTime());
+        Optional<Path> parent = own.or(MemoryGroup::parentInVersion2);
+        assumeTrue(
+                parent.isPresent(), "needs the memory controller of control groups; a container needs --cgroupns=host");
+        Path directory = parent.orElseThrow()
+                .resolve("keptlog-" + ProcessHandle.current().pid() + "-" + System.nanoTime());
         try {
             Files.createDirectory(directory);
         } catch (IOException e) {
             assumeTrue(false, "needs a writable memory control group: " + e);
         }
-        var group = new MemoryGroup(directory);
+        var group = new MemoryGroup(directory, own.isEmpty());
         try {
-            Files.writeString(directory.resolve("memory.limit_in_bytes"), Long.toString(limitBytes));
+            String limit = group.version2 ? "memory.max" : "memory.limit_in_bytes";
+            Files.writeString(directory.resolve(limit), Long.toString(limitBytes));
+            // Swap would let a process that needs too much survive.
+            Path swapLimit = directory.resolve("memory.swap.max");
+            if (Files.exists(swapLimit)) {
+                Files.writeString(swapLimit, "0");
+            }
             return group;
         } catch (IOException e) {
             group.close();
@@ -78,6 +88,22 @@ public final class MemoryGroup implements AutoCloseable {
         }
     }
 
+    /** In version 2, only the root and groups without processes can limit their children. Finds the nearest above this process that does. */
+    private static Optional<Path> parentInVersion2() {
+        Path root = Path.of("/sys/fs/cgroup");
+        if (!Files.exists(root.resolve("cgroup.controllers"))) {
+            return Optional.empty();
+        }
+        return read(Path.of("/proc/self/cgroup"))
+                .lines()
+                .filter(line -> line.startsWith("0::/"))
+                .map(line -> root.resolve(line.substring("0::/".length())).normalize())
+                .flatMap(own -> Stream.iterate(own, group -> group.startsWith(root), Path::getParent))
+                .filter(Files::isDirectory)
+                .filter(group -> read(group.resolve("cgroup.subtree_control")).contains("memory"))
+                .findFirst();
+    }
+
     /** The command as one that begins its life in the group, under the same process id. */
     public List<String> inside(List<String> command) {
         List<String> all = new ArrayList<>(List.of("sh", "-c", "echo $$ > \"$0\" && exec \"$@\""));
@@ -87,30 +113,32 @@ public final class MemoryGroup implements AutoCloseable {
     }
 
     public Usage usage() {
-        return new Usage(line("memory.stat", "rss "), number("memory.kmem.usage_in_bytes"));
+        return version2
+                ? new Usage(line("memory.stat", "anon "), line("memory.stat", "kernel "))
+                : new Usage(line("memory.stat", "rss "), number("memory.kmem.usage_in_bytes"));
     }
 
     /** The most that was charged at once, pages of files included. */
     public long peak() {
-        return number("memory.max_usage_in_bytes");
+        return number(version2 ? "memory.peak" : "memory.max_usage_in_bytes");
     }
 
     /** How often the limit was met: each time the kernel had to take back pages of files. */
     public long limitMet() {
-        return number("memory.failcnt");
+        return version2 ? line("memory.events", "max ") : number("memory.failcnt");
     }
 
     /** Processes that were killed for want of memory. */
     public long killed() {
-        return line("memory.oom_control", "oom_kill ");
+        return line(version2 ? "memory.events" : "memory.oom_control", "oom_kill ");
     }
 
     private long number(String file) {
-        return Long.parseLong(read(file).strip());
+        return Long.parseLong(read(directory.resolve(file)).strip());
     }
 
     private long line(String file, String name) {
-        return read(file)
+        return read(directory.resolve(file))
                 .lines()
                 .filter(line -> line.startsWith(name))
                 .mapToLong(line -> Long.parseLong(line.substring(name.length())))
@@ -118,9 +146,9 @@ public final class MemoryGroup implements AutoCloseable {
                 .orElseThrow(() -> new AssertionError("this kernel has no " + name + "in " + file));
     }
 
-    private String read(String file) {
+    private static String read(Path file) {
         try {
-            return Files.readString(directory.resolve(file));
+            return Files.readString(file);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
