@@ -19,6 +19,7 @@ import argparse
 import base64
 import contextlib
 import csv
+import glob
 import json
 import os
 import pathlib
@@ -36,8 +37,23 @@ import zipfile
 
 import json_logs
 
+
+def find_java() -> str:
+    """The java of a JDK 25 or later, from the places where bin/keptlog looks. Without one, that on the path."""
+    on_path = shutil.which("java")
+    homes = [os.environ.get("JAVA_HOME"), on_path and str(pathlib.Path(on_path).resolve().parent.parent)]
+    for pattern in ("/usr/lib/jvm/*", "~/.jdks/*", "~/.sdkman/candidates/java/*", "/Library/Java/JavaVirtualMachines/*/Contents/Home"):
+        homes += sorted(glob.glob(os.path.expanduser(pattern)))
+    for home in map(pathlib.Path, filter(None, homes)):
+        if (home / "bin/javac").exists() and (home / "release").exists():
+            version = re.search(r'(?m)^JAVA_VERSION="(\d+)', (home / "release").read_text())
+            if version and int(version[1]) >= 25:
+                return str(home / "bin/java")
+    return "java"
+
+
 HERE = pathlib.Path(__file__).resolve().parent
-JAVA = shutil.which("java", path=os.environ.get("JAVA_HOME", "/usr/lib/jvm/temurin-25-jdk-amd64") + "/bin") or "java"
+JAVA = find_java()
 WARM_UP_SECONDS = 30
 WARM_UP_MORE_MAX = 30
 MESSAGE_BYTES = 256
